@@ -184,7 +184,7 @@ fn take_inputs(
         let secret =
             SecretName::new(&name).map_err(|error| format!("{server}: {name}: {error}"))?;
         let note = format!("`covey secret set {name}`");
-        let need = ImportNeed::Secret { name: secret.clone(), file: None };
+        let need = ImportNeed::Secret { name: secret.clone() };
         notes.add_need(ImportNoteKind::ToDo, Some(server), note, need);
         secrets.push(secret);
     }

@@ -69,7 +69,7 @@ pub(super) fn agent(
         agent.access.push(ImportAccess::Variable { name, source: origin, is_secret: true });
     } else if key.is_some() {
         let note = format!("`covey secret set {secret}`");
-        let need = ImportNeed::Secret { name: secret, file: None };
+        let need = ImportNeed::Secret { name: secret };
         notes.add_need(ImportNoteKind::ToDo, Some(service), note, need);
     }
     access::derive(&mut agent, &origins, notes)?;

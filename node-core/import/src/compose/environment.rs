@@ -5,23 +5,22 @@ use std::collections::BTreeMap;
 use covey_types::{
     Name,
     agent::ProjectService,
-    secret::{SecretName, SecretValue},
+    secret::{SecretName},
 };
 
 use super::{
+    configs::FileEntry,
     merge::normalize,
     service::ServiceReader,
-    values::{is_true, quoted, text},
+    values::{is_true, text},
 };
 use crate::{
     access::{self, VariableOrigins},
-    plan::{ImportAccess, ImportNeed, ImportNoteKind, ImportedSecret, agent_name},
-    source::{read_text, read_text_if_present},
+    plan::{ImportNeed, ImportNoteKind, agent_name},
+    files::FileRole,
     yaml::Yaml,
 };
 
-/// Folder in which containers of Compose find their secrets.
-const SECRETS: &str = "/run/secrets";
 /// Suffix of a variable that holds the path of a secret's file, by the convention of many images.
 const FILE_SUFFIX: &str = "_FILE";
 
@@ -40,8 +39,7 @@ impl ServiceReader<'_> {
             self.secret(name, &scope, service, entry)?;
         }
         for entry in value.items_of("configs") {
-            let (source, target) = mount_of(entry, "")?;
-            self.mount_file(name, service, ("configs", source), &target)?;
+            self.add_file(name, &scope, service, &FileEntry::read("configs", entry)?)?;
         }
         let plain = &self.source.options.plain;
         let origins = VariableOrigins { references: self.variables, sources, plain };
@@ -64,8 +62,14 @@ impl ServiceReader<'_> {
         for file in value.items_of("env_file") {
             let path = self.resolve(text(file.get("path").unwrap_or(file))?)?;
             let is_required = file.get("required").is_none_or(is_true);
-            let text = if is_required { read_text(&path)? } else { read_text_if_present(&path)? };
-            let pairs = if file.text_of("format") == Some("raw") {
+            let is_raw = file.text_of("format") == Some("raw");
+            let kind = if is_raw { FileRole::Secret } else { FileRole::Variables };
+            let text = if is_required {
+                self.source.files.read(&path, kind)?
+            } else {
+                self.source.files.read_if_present(&path, kind)?.unwrap_or_default()
+            };
+            let pairs = if is_raw {
                 let lines = text.lines().map(str::trim_start).filter(|line| !line.starts_with('#'));
                 let pairs = lines.filter_map(|line| line.split_once('='));
                 pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
@@ -100,8 +104,8 @@ impl ServiceReader<'_> {
         Ok(sources)
     }
 
-    /// Reads an entry of `secrets`. If only variables such as `X_FILE` name its path, a secret `X`
-    /// replaces each, and ties the project to no computer. Otherwise the file is mounted.
+    /// Reads an entry of `secrets`, which becomes a file. An external secret has no content here: if
+    /// only variables such as `X_FILE` name its path, a secret `X` of the cluster replaces each.
     fn secret(
         &mut self,
         name: &str,
@@ -109,7 +113,8 @@ impl ServiceReader<'_> {
         service: &mut ProjectService,
         entry: &Yaml,
     ) -> Result<(), String> {
-        let (source, path) = mount_of(entry, SECRETS)?;
+        let entry = FileEntry::read("secrets", entry)?;
+        let (source, path) = (entry.source, entry.path.clone());
         let is_reference = |variable: &str, value: &str| {
             let stem = variable.strip_suffix(FILE_SUFFIX);
             value == path && stem.is_some_and(|stem| !stem.ends_with('_'))
@@ -118,19 +123,12 @@ impl ServiceReader<'_> {
         let words = service.entrypoint.iter().chain(&service.command).chain(&service.health.test);
         let mut texts = others.map(|(_, value)| value).chain(words);
         let is_read = texts.any(|text| text.contains(&path));
-        if is_read || !service.env.values().any(|value| *value == path) {
-            return self.mount_file(name, service, ("secrets", source), &path);
-        }
         let definition = self.root.get("secrets").and_then(|secrets| secrets.get(source));
-        let file = definition.and_then(|secret| secret.text_of("file"));
-        let from_variable = definition.and_then(|secret| secret.text_of("environment"));
-        let content = match file {
-            Some(file) => self.resolve(file).and_then(|path| read_text(&path)).ok(),
-            None => from_variable.and_then(|name| self.variables.get(name)).map(str::to_owned),
-        };
-        // Images drop the line ends after the value.
-        let value =
-            content.and_then(|text| SecretValue::new(text.trim_end_matches('\n').to_owned()).ok());
+        let is_external = definition.and_then(|secret| secret.get("external")).is_some_and(is_true);
+        if !is_external || is_read || !service.env.values().any(|value| *value == path) {
+            return self.add_file(name, scope, service, &entry);
+        }
+
         for (replaced, _) in service.env.extract_if(.., |_, value| *value == path) {
             let variable = replaced.strip_suffix(FILE_SUFFIX).unwrap_or(&replaced).to_owned();
             let secret = SecretName::new(&format!("{scope}/{variable}"));
@@ -139,55 +137,11 @@ impl ServiceReader<'_> {
                 name,
                 &format!("secrets: the variable {variable} replaces {replaced}"),
             );
-            if let Some(value) = value.clone() {
-                self.parts.secrets.push(ImportedSecret { name: secret.clone(), value });
-                let source = file.or(from_variable).map(str::to_owned);
-                let access = ImportAccess::Variable { name: variable, source, is_secret: true };
-                self.parts.variables.push(access);
-            } else {
-                let input = file.map(|file| format!(" < {}", quoted(file))).unwrap_or_default();
-                let note = format!("`covey secret set {secret}{input}`");
-                let need =
-                    ImportNeed::Secret { name: secret.clone(), file: file.map(str::to_owned) };
-                self.notes.add_need(ImportNoteKind::ToDo, Some(name), note, need);
-            }
+            let note = format!("`covey secret set {secret}`");
+            let need = ImportNeed::Secret { name: secret.clone() };
+            self.notes.add_need(ImportNoteKind::ToDo, Some(name), note, need);
             service.secrets.push(secret);
         }
         Ok(())
     }
-
-    /// Mounts the file of the entry `source` of a top-level `section` at `target`.
-    fn mount_file(
-        &mut self,
-        name: &str,
-        service: &mut ProjectService,
-        (section, source): (&str, &str),
-        target: &str,
-    ) -> Result<(), String> {
-        let definition = self.root.get(section).and_then(|entries| entries.get(source));
-        match definition.and_then(|entry| entry.text_of("file")) {
-            Some(file) => {
-                let path = self.resolve(file)?;
-                if !path.exists() {
-                    let note = format!("create the file {}", path.display());
-                    self.notes.add(ImportNoteKind::ToDo, Some(name), note);
-                }
-                service.volumes.push(format!("{}:{target}:ro", path.display()));
-            }
-            None => {
-                let key = format!("{section}.{source}");
-                self.note_unsupported(name, &key, "only files are mounted; state `file`");
-            }
-        }
-        Ok(())
-    }
-}
-
-/// Returns the source of an entry of `secrets` or `configs`, and its path in the container.
-fn mount_of<'e>(entry: &'e Yaml, folder: &str) -> Result<(&'e str, String), String> {
-    let source = text(entry.get("source").unwrap_or(entry))?;
-    let target = entry.text_of("target").unwrap_or(source);
-    let path =
-        if target.starts_with('/') { target.to_owned() } else { format!("{folder}/{target}") };
-    Ok((source, path))
 }

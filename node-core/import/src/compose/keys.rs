@@ -1,11 +1,6 @@
-//! Keys of compose files that projects do not support, with the reason for each.
-
-/// Keys that set up a container in a way that projects do not offer.
-const ENGINE_KEYS: &str = "\
-    blkio_config cgroup cgroup_parent cpu_count cpu_percent cpu_period cpu_quota cpu_rt_period \
-    cpu_rt_runtime cpu_shares cpuset credential_spec device_cgroup_rules dns_opt dns_search \
-    domainname ipc isolation mac_address mem_swappiness memswap_limit oom_kill_disable \
-    oom_score_adj pid pids_limit runtime storage_opt use_api_socket userns_mode uts";
+//! Keys of compose files that stacks do not support.
+//!
+//! Such a key refuses the file, unless its absence is known to take nothing from a running service.
 
 /// Returns `true` for a top-level key that is read, or that Compose ignores too.
 pub(super) fn is_top_level(key: &str) -> bool {
@@ -13,22 +8,29 @@ pub(super) fn is_top_level(key: &str) -> bool {
     keys.contains(&key) || key.starts_with("x-")
 }
 
-/// Returns the reason why projects do not support `key`.
-pub(super) fn reason(key: &str) -> &'static str {
-    match key {
-        "external_links" => "the network of a project is private",
-        "annotations" | "label_file" => "containers have labels alone",
-        "logging" => "the log of the agent has the output",
-        "attach" | "stdin_open" | "tty" => "services have no terminal",
-        "pull_policy" | "pull_refresh_after" => "an image is updated on request",
-        "volumes_from" => "state the volumes",
-        "develop" => "agents do not follow changes of the source",
-        "post_start" | "pre_stop" => "a service runs a single command",
-        "models" | "provider" => "projects run images alone",
-        "x-covey" => "it belongs to the top of the file, or to a port",
-        key if ENGINE_KEYS.split(' ').any(|engine_key| engine_key == key) => {
-            "services have the default of the engine"
+/// Returns the reason why a key of a service is left out; `None` if the service must not run
+/// without it.
+pub(super) fn omission(key: &str) -> Option<&'static str> {
+    Some(match key {
+        "attach" => "the log of the stack has the output of all services",
+        "cpu_count" | "cpu_percent" => "it has an effect only on Windows containers",
+        "develop" => "Covey does not follow changes of the source",
+        "pull_policy" | "pull_refresh_after" => "the stack's setting for updates applies",
+        _ => return None,
+    })
+}
+
+/// Returns the error for a key that is neither read nor left out.
+pub(super) fn refusal(key: &str) -> String {
+    let reason = match key {
+        "post_start" | "pre_start" | "pre_stop" => {
+            "Covey runs no hooks; move the command into the entrypoint"
         }
-        _ => "unknown key",
-    }
+        "models" | "provider" => "Covey runs only services with an image",
+        "use_api_socket" => "mount /var/run/docker.sock under `volumes` instead",
+        "credential_spec" | "isolation" => "Covey runs only Linux containers",
+        "x-covey" => "it belongs at the top of the file, or in a port",
+        _ => "Covey does not support this key here; check its spelling and indentation",
+    };
+    format!("{}: {reason}", key.escape_debug())
 }

@@ -1,70 +1,223 @@
 //! Networks and host names of services.
 
-use std::collections::BTreeSet;
+#[cfg(test)]
+mod tests;
 
-use covey_types::agent::{ProjectService, ServiceNetwork};
+use covey_types::agent::{
+    AgentSpec, BindingProtocol, NetworkEndpoint, NetworkSubnet, ProjectNetwork, ProjectService,
+    Runtime, ServiceNetwork,
+};
+use serde_json::Value;
 
-use super::{merge::normalize, service::ServiceReader, values::texts};
+use super::{
+    keys,
+    merge::normalize,
+    options,
+    service::ServiceReader,
+    values::{is_true, named_texts, non_empty_text, parse_value, texts},
+};
 use crate::yaml::Yaml;
 
 impl ServiceReader<'_> {
-    /// Reads `network_mode`.
-    pub(super) fn network_mode(&mut self, name: &str, mode: &str) -> ServiceNetwork {
-        if let Some(owner) = mode.strip_prefix("service:") {
-            return ServiceNetwork::Service(owner.to_owned());
+    /// Reads `container_name`, `network_mode`, `networks` and `links`.
+    pub(super) fn network(
+        &mut self,
+        name: &str,
+        service: &mut ProjectService,
+        value: &Yaml,
+    ) -> Result<(), String> {
+        let container = value.text_of("container_name").filter(|text| !text.is_empty());
+        service.container_name = container.map(|container| self.prefixed(container));
+        self.parts.project.compose_name = Some(self.prefixed(self.compose_name));
+
+        match value.text_of("network_mode").unwrap_or_default() {
+            "" => self.join_networks(name, service, value)?,
+            mode if value.items_of("networks").is_empty() => self.network_mode(name, service, mode),
+            _ => return Err("network_mode: it cannot be combined with `networks`".to_owned()),
         }
-        match mode {
-            "host" => {
+        for (on, alias) in links(value) {
+            service.depends_on.entry(on.to_owned()).or_default();
+            if service.network == ServiceNetwork::Bridge {
+                options::append(service, "Links", format!("service:{on}:{alias}"));
+            }
+        }
+
+        let first_key = service.endpoints().first().map(|(key, _)| (*key).to_owned());
+        if let Some(first) = first_key.and_then(|key| service.networks.get_mut(&key))
+            && let Some(Value::String(address)) = service.options.remove("MacAddress")
+        {
+            first.mac_address.get_or_insert(address);
+        }
+        if service.endpoints() == ProjectService::default().endpoints() {
+            service.networks.clear();
+        }
+        Ok(())
+    }
+
+    fn network_mode(&mut self, name: &str, service: &mut ProjectService, mode: &str) {
+        service.network = match mode.split_once(':').unwrap_or((mode, "")) {
+            ("service", owner) => ServiceNetwork::Service(owner.to_owned()),
+            ("container", container) => {
+                let mut services = self.root.pairs_of("services").iter();
+                match services.find(|(_, it)| it.text_of("container_name") == Some(container)) {
+                    Some((owner, _)) => ServiceNetwork::Service(owner.clone()),
+                    None => ServiceNetwork::Container(container.to_owned()),
+                }
+            }
+            ("host", "") => {
                 let note = "network_mode: its ports are open at the address of the computer that runs \
                             it, which changes with a move";
                 self.note_changed(name, note);
                 ServiceNetwork::Host
             }
-            "none" => ServiceNetwork::None,
-            "" | "default" => ServiceNetwork::Project,
+            ("none", "") => ServiceNetwork::None,
+            ("bridge" | "default", "") => ServiceNetwork::Bridge,
+            // The engine takes any other mode for the name of a network.
             _ => {
-                self.note_unsupported(name, "network_mode", "it is in the network of the project");
+                let key = format!("mode:{mode}");
+                let name = Some(mode.to_owned());
+                let network = ProjectNetwork { name, external: true, ..ProjectNetwork::default() };
+                self.parts.project.networks.insert(key.clone(), network);
+                service.networks.insert(key, NetworkEndpoint::default());
                 ServiceNetwork::Project
             }
-        }
+        };
     }
 
-    /// Reads `networks`, `container_name` and `links`, which give the service further names.
-    pub(super) fn network(&mut self, name: &str, service: &mut ProjectService, value: &Yaml) {
-        for (on, _) in links(value) {
-            service.depends_on.entry(on.to_owned()).or_default();
-        }
-        if service.network != ServiceNetwork::Project {
-            return;
-        }
-        let default = Yaml::map([("default".to_owned(), Yaml::Null)]);
-        let networks = normalize("networks", value.get("networks").unwrap_or(&default));
-        for (network, settings) in networks.pairs() {
-            let definition = self.root.get("networks").and_then(|all| all.get(network));
-            let has =
-                |key: &str| definition.is_some_and(|definition| definition.get(key).is_some());
-            if has("external") {
-                let reason =
-                    "the network of a project is private; other projects use published ports";
-                self.note_unsupported(name, &format!("networks.{network}"), reason);
-            } else if network != "default" || has("internal") || has("ipam") || has("driver") {
-                let reason = "all services share one network, with the defaults of the engine";
-                self.note_unsupported(name, "networks", reason);
-            }
-            for (key, _) in settings.pairs().iter().filter(|(key, _)| key != "aliases") {
-                let reason = "services reach each other by name";
-                self.note_unsupported(name, &format!("networks.{network}.{key}"), reason);
-            }
-        }
-        let aliases =
-            networks.pairs().iter().flat_map(|(_, settings)| settings.items_of("aliases"));
-        let own_names =
-            value.get("container_name").into_iter().chain(aliases).filter_map(Yaml::text);
+    /// Reads the `networks` of a service, and their definitions at the top of the file.
+    fn join_networks(
+        &mut self,
+        name: &str,
+        service: &mut ProjectService,
+        value: &Yaml,
+    ) -> Result<(), String> {
+        let stated = normalize("networks", value.get("networks").unwrap_or(&Yaml::Null));
+        let default = [(ProjectNetwork::DEFAULT.to_owned(), Yaml::Null)];
+        let entries = if stated.pairs().is_empty() { &default } else { stated.pairs() };
+
+        // Podman has no links, so their names become aliases. A copy keeps the name of its original.
         let all_links = self.root.pairs_of("services").iter().flat_map(|(_, client)| links(client));
         let link_names = all_links.filter(|(target, _)| *target == name).map(|(_, alias)| alias);
-        let names = own_names.chain(link_names).filter(|alias| !alias.is_empty() && *alias != name);
-        service.aliases = names.map(str::to_owned).collect::<BTreeSet<_>>().into_iter().collect();
+        let original = self.source.options.engine_prefix().and(value.text_of("container_name"));
+        let aliases: Vec<&str> = link_names.chain(original).filter(|it| *it != name).collect();
+
+        for (key, settings) in entries {
+            let with_key = |error: String| format!("networks: {key}: {error}");
+            let network = self.network_definition(key).map_err(with_key)?;
+            let mut endpoint = endpoint(settings).map_err(with_key)?;
+            if !network.external || entries.len() == 1 {
+                endpoint.aliases.extend(aliases.iter().map(|alias| (*alias).to_owned()));
+            }
+
+            service.networks.insert(key.clone(), endpoint);
+            if network != ProjectNetwork::default() {
+                self.parts.project.networks.insert(key.clone(), network);
+            }
+        }
+        Ok(())
     }
+
+    fn network_definition(&self, key: &str) -> Result<ProjectNetwork, String> {
+        let definition = self.root.get("networks").and_then(|networks| networks.get(key));
+        if definition.is_none() && key != ProjectNetwork::DEFAULT {
+            return Err("it is not among the `networks` at the top of the file".to_owned());
+        }
+
+        let mut network = ProjectNetwork::default();
+        for (key, value) in stated_pairs(definition.unwrap_or(&Yaml::Null)) {
+            match key {
+                "name" => network.name = non_empty_text(value)?,
+                // Older versions of the file format put the name under `external`.
+                "external" if value.get("name").is_some() => {
+                    network.name = value.text_of("name").map(str::to_owned);
+                    network.external = true;
+                }
+                "external" => network.external = is_true(value),
+                "internal" => network.internal = is_true(value),
+                "attachable" => network.attachable = is_true(value),
+                "enable_ipv4" if is_true(value) => {}
+                "enable_ipv6" => network.enable_ipv6 = is_true(value),
+                "driver" => network.driver = non_empty_text(value)?,
+                "driver_opts" => network.driver_opts = named_texts(key, value),
+                "labels" => network.labels = named_texts(key, value),
+                "ipam" => network.subnets = subnets(value)?,
+                _ => return Err(keys::refusal(key)),
+            }
+        }
+
+        if !network.external {
+            network.name = network.name.map(|name| self.prefixed(name.as_str()));
+        }
+        Ok(network)
+    }
+
+    /// Returns a name in the engine. A copy of a stack must not get the names of its original.
+    fn prefixed(&self, name: &str) -> String {
+        match self.source.options.engine_prefix() {
+            Some(prefix) => format!("{}-{name}", prefix.as_str().replace('/', "-")),
+            None => name.to_owned(),
+        }
+    }
+}
+
+/// Gives the replicas of a stack private names, and leaves their TCP ports to the gateway, because
+/// several replicas may run on one computer.
+pub(super) fn separate_replicas(spec: &mut AgentSpec) {
+    if spec.replica_count() > 1
+        && let Runtime::Project(project) = &mut spec.runtime
+    {
+        project.compose_name = None;
+        for service in project.services.values_mut() {
+            service.bindings.retain(|binding| {
+                binding.protocol != BindingProtocol::Tcp
+                    || !binding.is_on_loopback()
+                    || binding.further > 0
+            });
+        }
+    }
+}
+
+/// Reads the settings of a service in one network.
+fn endpoint(settings: &Yaml) -> Result<NetworkEndpoint, String> {
+    let mut endpoint = NetworkEndpoint::default();
+    for (key, value) in stated_pairs(settings) {
+        match key {
+            "aliases" => endpoint.aliases.extend(texts(value)?),
+            "ipv4_address" => endpoint.ipv4_address = Some(parse_value(value)?),
+            "ipv6_address" => endpoint.ipv6_address = Some(parse_value(value)?),
+            "link_local_ips" => endpoint.link_local_ips = texts(value)?,
+            "mac_address" => endpoint.mac_address = non_empty_text(value)?,
+            "driver_opts" => endpoint.driver_opts = named_texts(key, value),
+            "priority" => endpoint.priority = parse_value(value)?,
+            "gw_priority" => endpoint.gw_priority = parse_value(value)?,
+            _ => return Err(keys::refusal(key)),
+        }
+    }
+    Ok(endpoint)
+}
+
+/// Reads `ipam`.
+fn subnets(ipam: &Yaml) -> Result<Vec<NetworkSubnet>, String> {
+    let mut subnets = Vec::new();
+    for (key, value) in stated_pairs(ipam) {
+        match key {
+            "driver" if value.text() == Some("default") => {}
+            "config" => {
+                let config = serde_json::from_value(value.to_json());
+                subnets = config.map_err(|error| format!("ipam: {error}"))?;
+            }
+            _ => return Err(keys::refusal(&format!("ipam.{key}"))),
+        }
+    }
+    Ok(subnets)
+}
+
+/// Iterates over the keys of a mapping that have a value, and are no extensions.
+fn stated_pairs(mapping: &Yaml) -> impl Iterator<Item = (&str, &Yaml)> {
+    let pairs = mapping.pairs().iter().map(|(key, value)| (key.as_str(), value));
+    pairs.filter(|(key, value)| {
+        !key.starts_with("x-") && !matches!(value, Yaml::Null) && value.text() != Some("")
+    })
 }
 
 /// Iterates over the `links` of a service, as `(linked service, alias)`.

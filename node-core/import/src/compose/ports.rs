@@ -3,10 +3,10 @@
 use std::ops::RangeInclusive;
 
 use covey_types::agent::{
-    Port, PortProtocol, PortReach, ProjectService, PublishedPort, ServiceNetwork, UdpPort,
+    BindingProtocol, Port, PortBinding, PortProtocol, PortReach, ProjectService, PublishedPort, ServiceNetwork,
 };
 
-use super::{service::ServiceReader, values::text};
+use super::{keys, service::ServiceReader, values::text};
 use crate::{
     extension::{Extension, overlay},
     yaml::Yaml,
@@ -28,87 +28,69 @@ const HTTP_PORTS: [RangeInclusive<u16>; 12] = [
     9090..=9093,
     11434..=11434,
 ];
-/// First port number that programs may use without the rights of root.
-const FIRST_UNPRIVILEGED_PORT: u16 = 1_024;
 /// Maximum number of ports of an agent.
 const MAX_PORTS: usize = 16;
-/// Maximum number of UDP ports of a service; the engine starts a process for each.
-const MAX_UDP_PORTS: usize = 1_024;
-
-/// Port that Compose publishes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct PortMapping {
-    /// Number in the container.
-    target: u16,
-    /// Number on the computer; `None` for any free one.
-    published: Option<u16>,
-    is_udp: bool,
-    reach: PortReach,
-}
 
 impl ServiceReader<'_> {
-    /// Reads `ports`. The first port of the project that speaks HTTP gets its name as an address.
+    /// Reads `ports`. The engine publishes all of them, and the gateway serves those that it can.
+    /// The first of these that speaks HTTP gets the name of the stack as an address.
     pub(super) fn ports(
         &mut self,
         name: &str,
         service: &mut ProjectService,
         value: &Yaml,
     ) -> Result<(), String> {
-        // A file may publish a port once for IPv4, and once for IPv6.
-        let mut known = Vec::new();
+        let mut served = Vec::new();
         for entry in value.items_of("ports") {
-            for mapping in self.mappings(name, entry)? {
-                if known.contains(&mapping) {
-                    continue;
-                }
-                if let Some(reason) = self.obstacle(service, mapping) {
-                    self.note_unsupported(name, "ports", reason);
-                    break;
-                }
-                known.push(mapping);
-                let PortMapping { target, published, is_udp, reach } = mapping;
-                if let Some(number) = published.filter(|number| *number < FIRST_UNPRIVILEGED_PORT) {
-                    let note =
-                        format!("port {number} opens only where Covey may use ports below 1024");
-                    self.note_changed(name, &note);
-                }
-                if is_udp {
-                    self.note_changed(name, "ports for UDP open only on the computer that runs it");
-                    let number = published.unwrap_or(target);
-                    service.udp_ports.push(UdpPort { number, target, reach });
-                } else {
-                    let port = self.tcp_port(service, mapping, entry)?;
-                    service
-                        .ports
-                        .push(PublishedPort { name: port.name.clone(), target: Some(target) });
-                    self.parts.ports.push(port);
-                }
+            let mut binding = binding(entry)?;
+            if service.network == ServiceNetwork::Host {
+                binding.number = Some(binding.target);
+            } else if !service.network.publishes_ports() {
+                let reason = "a service without a network of its own publishes none, as in Compose";
+                self.note_unsupported(name, "ports", reason);
+                break;
+            } else if !service.bindings.contains(&binding) {
+                service.bindings.push(binding);
+            }
+
+            let ports = (binding.number, binding.target);
+            if self.suits_gateway(service, binding) && !served.contains(&ports) {
+                let port = self.tcp_port(service, binding, entry)?;
+                let target = Some(binding.target);
+                service.ports.push(PublishedPort { name: port.name.clone(), target });
+                self.parts.ports.push(port);
+                served.push(ports);
+            } else if entry.get(Extension::KEY).is_some() {
+                return Err(format!("x-covey: {binding} is open only on the stack's own computer"));
             }
         }
         Ok(())
     }
 
-    /// Returns the reason why a service cannot have a further port.
-    fn obstacle(&self, service: &ProjectService, mapping: PortMapping) -> Option<&'static str> {
-        let is_on_host = service.network == ServiceNetwork::Host && !mapping.is_udp;
-        if service.network != ServiceNetwork::Project && !is_on_host {
-            Some("a service outside the network of the project publishes none, as in Compose")
-        } else if mapping.is_udp {
-            let is_full = service.udp_ports.len() >= MAX_UDP_PORTS;
-            is_full.then_some("those after the first 1024 for UDP are left out")
-        } else {
-            let is_full = self.parts.ports.len() >= MAX_PORTS;
-            is_full.then_some("those after the first 16 of the project are left out")
-        }
+    /// Returns `true` if the gateway may serve the first port of a binding. It must not open a port
+    /// that the file restricts to an address, or to networks without a route to the computer.
+    fn suits_gateway(&self, service: &ProjectService, binding: PortBinding) -> bool {
+        let is_routed = |key: &str| {
+            let network = self.parts.project.networks.get(key);
+            network.is_none_or(|it| it.external || !it.internal && !it.belongs_to_computer())
+        };
+        let endpoints = service.endpoints();
+
+        binding.protocol == BindingProtocol::Tcp
+            && binding.is_on_loopback()
+            && self.parts.ports.len() < MAX_PORTS
+            && (endpoints.is_empty() || endpoints.iter().any(|(key, _)| is_routed(key)))
     }
 
-    /// Returns the port of the agent for a mapping, with the fields that `x-covey` states.
+    /// Returns the port of the agent for a binding, with the fields that `x-covey` states.
     fn tcp_port(
         &self,
         service: &ProjectService,
-        PortMapping { target, published, reach, .. }: PortMapping,
+        PortBinding { address, number: published, target, .. }: PortBinding,
         entry: &Yaml,
     ) -> Result<Port, String> {
+        let is_local = address.is_some_and(|ip| ip.is_loopback());
+        let reach = if is_local { PortReach::Cluster } else { PortReach::Lan };
         let ports = &self.parts.ports;
         let is_usual = HTTP_PORTS.iter().any(|range| range.contains(&target));
         let is_stated = |port: &Yaml| port.text_of("app_protocol") == Some("http");
@@ -135,39 +117,44 @@ impl ServiceReader<'_> {
             None => Ok(port),
         }
     }
+}
 
-    /// Reads an entry of `ports`; a range has several mappings.
-    fn mappings(&mut self, name: &str, entry: &Yaml) -> Result<Vec<PortMapping>, String> {
-        let [address, published, targets, protocol] = match entry.text_of("target") {
-            Some(target) => {
-                let field = |key: &str| entry.text_of(key).unwrap_or_default();
-                [field("host_ip"), field("published"), target, field("protocol")]
-            }
-            None => split_short_form(text(entry)?),
-        };
-        let reach = match address.trim_matches(['[', ']']) {
-            "" | "0.0.0.0" | "::" => PortReach::Lan,
-            address if address == "::1" || address.starts_with("127.") => PortReach::Cluster,
-            address => {
-                let note = format!(
-                    "ports at {address} open to the computers of the cluster; without the address, \
-                     to the local network"
-                );
-                self.note_changed(name, &note);
-                PortReach::Cluster
-            }
-        };
-        let is_udp = protocol.eq_ignore_ascii_case("udp");
-        if !is_udp && !protocol.is_empty() && !protocol.eq_ignore_ascii_case("tcp") {
-            self.note_unsupported(name, &format!("ports for {protocol}"), "ports speak TCP or UDP");
-            return Ok(Vec::new());
-        }
-        // Given a range for one port, Compose publishes any free number of it; take the first.
-        let numbers = Some(published).filter(|text| !matches!(*text, "" | "0")).map(parse_range);
-        let mut numbers = numbers.transpose()?.into_iter().flatten();
-        let mapping = |target| PortMapping { target, published: numbers.next(), is_udp, reach };
-        Ok(parse_range(targets)?.map(mapping).collect())
+/// Reads an entry of `ports`.
+fn binding(entry: &Yaml) -> Result<PortBinding, String> {
+    const KEYS: [&str; 7] =
+        ["app_protocol", "host_ip", "mode", "name", "protocol", "published", "target"];
+
+    let mut stated_keys = entry.pairs().iter().map(|(key, _)| key.as_str());
+    if let Some(key) = stated_keys.find(|key| !KEYS.contains(key) && !key.starts_with("x-")) {
+        return Err(keys::refusal(key));
     }
+    let [address, published, targets, protocol] = match entry.text_of("target") {
+        Some(target) => {
+            let field = |key: &str| entry.text_of(key).unwrap_or_default();
+            [field("host_ip"), field("published"), target, field("protocol")]
+        }
+        None => split_short_form(text(entry)?),
+    };
+
+    let address = match address.trim_matches(['[', ']']) {
+        "" => None,
+        text => Some(text.parse().map_err(|_| format!("{text:?} is no IP address"))?),
+    };
+    let protocol = match protocol.to_ascii_lowercase().as_str() {
+        "" | "tcp" => BindingProtocol::Tcp,
+        "udp" => BindingProtocol::Udp,
+        "sctp" => BindingProtocol::Sctp,
+        _ => return Err(format!("{protocol:?} is no protocol such as tcp or udp")),
+    };
+
+    // Given a range for one port, Compose publishes any free number of it; take the first.
+    let numbers = Some(published).filter(|text| !matches!(*text, "" | "0")).map(parse_range);
+    let (numbers, range) = (numbers.transpose()?, parse_range(targets)?);
+    if range.len() > 1 && numbers.as_ref().is_some_and(|numbers| numbers.len() != range.len()) {
+        return Err(format!("the ranges {published} and {targets} differ in length"));
+    }
+    let (number, (target, last)) = (numbers.map(|it| *it.start()), range.into_inner());
+    Ok(PortBinding { address, number, target, further: last - target, protocol })
 }
 
 /// Splits `[[ADDRESS:]PUBLISHED:]TARGET[/PROTOCOL]`; absent parts are empty.
@@ -178,7 +165,8 @@ fn split_short_form(text: &str) -> [&str; 4] {
     [address, published, target, protocol]
 }
 
-fn parse_range(text: &str) -> Result<RangeInclusive<u16>, String> {
+/// Parses a number, or a range such as `8000-8010`.
+pub(super) fn parse_range(text: &str) -> Result<RangeInclusive<u16>, String> {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
     let numbers = first.parse::<u16>().ok().zip(last.parse::<u16>().ok());
     let range = numbers.map(|(first, last)| first..=last).filter(|range| !range.is_empty());

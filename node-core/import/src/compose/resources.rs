@@ -3,6 +3,7 @@
 use covey_types::agent::{ProjectService, ServiceGpus, ServiceUlimit};
 
 use super::{
+    keys, options,
     service::ServiceReader,
     values::{cpu_millis, is_true, mebibytes, named_texts, parse_value, text, texts},
 };
@@ -34,9 +35,10 @@ impl ServiceReader<'_> {
             "gpus" => privileges.gpus = value.items().first().map(gpus).transpose()?,
             "runtime" if value.text() == Some("nvidia") => {
                 privileges.gpus.get_or_insert(ServiceGpus::All);
+                return options::read(service, key, value);
             }
             "mem_limit" => service.memory_mib = limit(mebibytes(value)?),
-            "mem_reservation" => self.reserve_memory(value)?,
+            "mem_reservation" => self.reserve_memory(service, value)?,
             "cpus" => service.cpu_millis = limit(cpu_millis(value)?),
             "shm_size" => service.shm_mib = limit(mebibytes(value)?),
             "ulimits" => {
@@ -49,7 +51,7 @@ impl ServiceReader<'_> {
             "platform" => self.read_platform(text(value)?),
             "scale" => self.read_replicas(name, key, value)?,
             "deploy" => self.read_deploy(name, service, value)?,
-            _ => return Ok(false),
+            _ => return options::read(service, key, value),
         }
         Ok(true)
     }
@@ -82,16 +84,20 @@ impl ServiceReader<'_> {
                 match (part.as_str(), key.as_str()) {
                     ("limits", "memory") => service.memory_mib = limit(mebibytes(value)?),
                     ("limits", "cpus") => service.cpu_millis = limit(cpu_millis(value)?),
-                    ("reservations", "memory") => self.reserve_memory(value)?,
+                    ("reservations", "memory") => self.reserve_memory(service, value)?,
                     ("reservations", "devices") => {
                         for request in value.items() {
                             self.reserve_device(name, service, request)?;
                         }
                     }
-                    _ => {
-                        let key = format!("deploy.resources.{part}.{key}");
-                        self.note_unsupported(name, &key, "services have limits of memory and CPU");
+                    ("limits", "pids") => {
+                        options::read(service, "pids_limit", value)?;
                     }
+                    ("reservations", _) => {
+                        let key = format!("deploy.resources.{part}.{key}");
+                        self.note_unsupported(name, &key, "it is for Docker Swarm");
+                    }
+                    _ => return Err(keys::refusal(&format!("resources.{part}.{key}"))),
                 }
             }
         }
@@ -100,13 +106,14 @@ impl ServiceReader<'_> {
 
     fn read_replicas(&mut self, name: &str, key: &str, value: &Yaml) -> Result<(), String> {
         if parse_value::<u32>(value)? > 1 {
-            self.note_unsupported(name, key, "a service of a project is one container");
+            self.note_unsupported(name, key, "a service of a stack is one container");
         }
         Ok(())
     }
 
     /// Adds to the free memory that the computer of the project needs.
-    fn reserve_memory(&mut self, value: &Yaml) -> Result<(), String> {
+    fn reserve_memory(&mut self, service: &mut ProjectService, value: &Yaml) -> Result<(), String> {
+        options::read(service, "mem_reservation", value)?;
         let total = &mut self.parts.placement.free_memory_mib;
         *total = total.saturating_add(mebibytes(value)?);
         Ok(())

@@ -1,7 +1,7 @@
 //! Services of a compose file as the services of a project.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeMap, BTreeSet},
     path::{Component, PathBuf},
 };
 
@@ -22,18 +22,20 @@ use crate::{
 };
 
 /// Keys that are read after all others, or that need no reading.
-const LATER_KEYS: [&str; 11] = [
+const LATER_KEYS: [&str; 13] = [
     "build",
     "configs",
     "container_name",
     "env_file",
     "environment",
-    "expose",
+    "label_file",
     "links",
+    "network_mode",
     "networks",
     "ports",
     "profiles",
     "secrets",
+    "volumes_from",
 ];
 
 /// Parts of the agent that the services have contributed so far.
@@ -47,6 +49,8 @@ pub(super) struct ProjectParts {
     pub(super) secrets: Vec<ImportedSecret>,
     /// Keys of the services that the specification reflects.
     pub(super) taken_over: BTreeSet<String>,
+    /// Source in the project for each key of the `volumes` at the top of the file.
+    pub(super) volume_sources: BTreeMap<String, String>,
 }
 
 /// Reader of services, with the context of their file.
@@ -72,14 +76,18 @@ impl ServiceReader<'_> {
             let is_supported = self.read_key(name, &mut service, key, entry);
             if is_supported.map_err(|error| format!("{key}: {error}"))? {
                 self.parts.taken_over.insert(key.clone());
+            } else if let Some(reason) = keys::omission(key) {
+                self.note_unsupported(name, key, reason);
             } else if !key.starts_with("x-") || key == "x-covey" {
-                self.note_unsupported(name, key, keys::reason(key));
+                return Err(keys::refusal(key));
             }
         }
-        self.network(name, &mut service, value);
+        self.network(name, &mut service, value)?;
+        self.references(name, &mut service, value)?;
         self.ports(name, &mut service, value).map_err(|error| format!("ports: {error}"))?;
         self.environment(name, &mut service, value)?;
         if value.get("build").is_some() {
+            service.never_pull |= service.image.is_empty();
             self.built_image(name, &mut service.image)?;
         }
         let swarm_restart = value.get("deploy").and_then(|deploy| deploy.get("restart_policy"));
@@ -103,17 +111,15 @@ impl ServiceReader<'_> {
     ) -> Result<bool, String> {
         match key {
             "image" => service.image = text(value)?.to_owned(),
-            "command" | "entrypoint" => {
-                let words = words(value)?;
-                if words.is_empty() {
-                    self.note_unsupported(name, key, "an empty one leaves that of the image");
-                }
-                if key == "command" {
-                    service.command = words;
-                } else {
-                    service.entrypoint = words;
+            "command" => service.command = words(value)?,
+            "entrypoint" => {
+                service.entrypoint = words(value)?;
+                // To the engine, one empty word means no entry point.
+                if service.entrypoint.is_empty() {
+                    service.entrypoint.push(String::new());
                 }
             }
+            "pull_policy" if matches!(text(value)?, "never" | "build") => service.never_pull = true,
             "user" => service.user = non_empty_text(value)?,
             "working_dir" => service.folder = non_empty_text(value)?,
             "hostname" => service.hostname = non_empty_text(value)?,
@@ -126,7 +132,6 @@ impl ServiceReader<'_> {
             "tmpfs" => service.tmpfs.extend(texts(value)?),
             "dns" => service.dns = texts(value)?,
             "extra_hosts" => service.extra_hosts = network::extra_hosts(value)?,
-            "network_mode" => service.network = self.network_mode(name, text(value)?),
             "volumes" => {
                 for entry in value.items() {
                     self.volume(name, service, entry)?;
@@ -156,7 +161,7 @@ impl ServiceReader<'_> {
         if !attempts.is_empty() {
             self.note_changed(
                 name,
-                &format!("restart: the project's limit applies, not {attempts}"),
+                &format!("restart: the stack's limit applies, not {attempts}"),
             );
         }
         match policy {

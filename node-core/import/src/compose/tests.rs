@@ -40,21 +40,6 @@ fn reading_equals_that_of_compose_or_the_plan_names_the_difference() {
                 let is_named = notes.iter().any(|note| note.contains(key.as_str()));
                 let context = format!("{name}: {service}: {key}: {notes:?}");
                 match actual.get(key) {
-                    Some(actual) if key == "environment" => {
-                        // The plan names each variable that takes the place of a secret's file.
-                        let [actual, expected] =
-                            [actual.clone(), simplify(key, value)].map(|env| {
-                                let mut env = env.as_object().unwrap().clone();
-                                env.retain(|name, _| {
-                                    let name = name.trim_end_matches("_FILE");
-                                    !notes.iter().any(|note| {
-                                        note.ends_with(&format!("replaces {name}_FILE"))
-                                    })
-                                });
-                                env
-                            });
-                        assert_eq!(actual, expected, "{context}");
-                    }
                     Some(actual) => assert_eq!(*actual, simplify(key, value), "{context}"),
                     None if key == "networks" => {}
                     None => {
@@ -84,7 +69,8 @@ fn export_of_each_project_gives_the_same_cluster_and_a_second_apply_changes_noth
 
 #[test]
 fn first_web_port_gets_the_name_and_each_published_port_keeps_its_number_and_reach() {
-    let text = "services:
+    let text = "name: db
+services:
   db: { image: x, expose: [5432], ports: ['127.0.0.1:5433:5432'] }
   web:
     image: x
@@ -136,13 +122,14 @@ fn as_config(plan: &ImportPlan, service: &ProjectService) -> Value {
     for secret in agent.secrets.iter().filter(|secret| service.secrets.contains(&secret.name)) {
         environment.insert(secret.name.variable().to_owned(), secret.value.reveal().to_owned());
     }
-    let tcp = service.ports.iter().map(|link| {
-        let port = agent.spec.ports.iter().find(|port| port.name == link.name).unwrap();
-        json!([link.target, port.published.or(port.number), "tcp", port.reach == PortReach::Lan])
+    for secret in service.files.iter().filter_map(|file| file.secret.as_ref()) {
+        environment.remove(secret.variable());
+    }
+    let ports = service.bindings.iter().flat_map(|binding| {
+        let pairs = binding.pairs();
+        pairs.map(|(number, target)| json!([target, number, binding.protocol, binding.address]))
     });
-    let udp = service.udp_ports.iter();
-    let udp =
-        udp.map(|port| json!([port.target, port.number, "udp", port.reach == PortReach::Lan]));
+    let entrypoint: Vec<_> = service.entrypoint.iter().skip_while(|word| word.is_empty()).collect();
     let volumes = service.volumes.iter().filter(|volume| !volume.contains(":/run/secrets/"));
     let volumes = volumes.map(|volume| {
         let parts: Vec<&str> = volume.split(':').collect();
@@ -153,7 +140,7 @@ fn as_config(plan: &ImportPlan, service: &ProjectService) -> Value {
     let mut config = json!({
         "image": service.image,
         "command": service.command,
-        "entrypoint": service.entrypoint,
+        "entrypoint": entrypoint,
         "environment": environment,
         "user": service.user,
         "working_dir": service.folder,
@@ -167,7 +154,7 @@ fn as_config(plan: &ImportPlan, service: &ProjectService) -> Value {
         "volumes": volumes.collect::<Vec<_>>(),
     });
     if service.network == ServiceNetwork::Project {
-        config["ports"] = tcp.chain(udp).collect();
+        config["ports"] = ports.collect();
     }
     config
 }
@@ -178,7 +165,7 @@ fn simplify(key: &str, value: &Value) -> Value {
     let port = |port: &Value| {
         let first = port["published"].as_str().and_then(|range| range.split('-').next());
         let published = first.map(|number| number.parse::<u16>().unwrap());
-        json!([port["target"], published, port["protocol"], port["host_ip"].is_null()])
+        json!([port["target"], published, port["protocol"], port["host_ip"]])
     };
     let volume = |volume: &Value| {
         let source = Some(&volume["source"]).filter(|_| volume["type"] == "bind");
@@ -194,11 +181,7 @@ fn simplify(key: &str, value: &Value) -> Value {
             let variables = value.as_object().unwrap().clone().into_iter();
             variables.filter(|(_, value)| !value.is_null()).collect()
         }
-        "ports" => {
-            let of =
-                |protocol: &'static str| entries().filter(move |port| port["protocol"] == protocol);
-            of("tcp").chain(of("udp")).map(port).collect()
-        }
+        "ports" => entries().map(port).collect(),
         "volumes" => entries().filter(|entry| entry["type"] != "tmpfs").map(volume).collect(),
         _ => value.clone(),
     }

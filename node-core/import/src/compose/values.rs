@@ -95,11 +95,14 @@ pub(super) fn parse_value<T: std::str::FromStr>(value: &Yaml) -> Result<T, Strin
 
 /// Returns a duration such as `1m30s` or `1.5s`, in milliseconds, rounded up.
 pub(super) fn milliseconds(value: &Yaml) -> Result<u64, String> {
+    Ok(nanoseconds(value)?.div_ceil(1_000_000))
+}
+
+/// Returns a duration in nanoseconds.
+pub(super) fn nanoseconds(value: &Yaml) -> Result<u64, String> {
     let text = text(value)?;
     let nanoseconds = if text == "0" { Some(0) } else { parse_duration(text) };
-    let nanoseconds =
-        nanoseconds.ok_or_else(|| format!("{text:?} is no duration such as 1m30s"))?;
-    Ok(nanoseconds.div_ceil(1_000_000))
+    nanoseconds.ok_or_else(|| format!("{text:?} is no duration such as 1m30s"))
 }
 
 fn parse_duration(mut text: &str) -> Option<u64> {
@@ -132,11 +135,16 @@ pub(super) fn cpu_millis(value: &Yaml) -> Result<u32, String> {
 
 /// Returns a size of memory such as `1.5g`, in MiB, rounded up.
 pub(super) fn mebibytes(value: &Yaml) -> Result<u32, String> {
+    u32::try_from(bytes(value)?.div_ceil(1 << 20)).map_err(|_| "the size is too large".to_owned())
+}
+
+/// Returns a size such as `1.5g`, in bytes.
+pub(super) fn bytes(value: &Yaml) -> Result<u64, String> {
     let text = text(value)?;
     parse_size(text).ok_or_else(|| format!("{text:?} is no size of memory such as 512m"))
 }
 
-fn parse_size(text: &str) -> Option<u32> {
+fn parse_size(text: &str) -> Option<u64> {
     let number = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
     let unit = text.get(number.len()..)?.to_ascii_lowercase();
     let shift = match unit.chars().next() {
@@ -146,7 +154,7 @@ fn parse_size(text: &str) -> Option<u32> {
         Some('g') => 30,
         Some(_) => return None,
     };
-    u32::try_from(scale(number.trim_end(), 1 << shift)?.div_ceil(1 << 20)).ok()
+    scale(number.trim_end(), 1 << shift)
 }
 
 /// Multiplies a decimal number such as `1.5` by `factor`.

@@ -1,0 +1,203 @@
+//! Keys of services that pass to the engine, each as one field of its API.
+
+use covey_types::agent::{Mount, ProjectService};
+use serde_json::{Map, Value, json};
+
+use super::{
+    keys,
+    ports::parse_range,
+    service::ServiceReader,
+    values::{bytes, is_true, named_texts, nanoseconds, parse_value, text, texts},
+};
+use crate::{files::FileRole, yaml::Yaml};
+
+/// Function that converts a value of a compose file to that of the engine.
+type Conversion = fn(&Yaml) -> Result<Value, String>;
+
+/// Keys with their fields.
+const OPTIONS: &[(&str, &str, Conversion)] = &[
+    ("annotations", "Annotations", |value| Ok(json!(named_texts("annotations", value)))),
+    ("blkio_config.device_read_bps", "BlkioDeviceReadBps", device_limits),
+    ("blkio_config.device_read_iops", "BlkioDeviceReadIOps", device_limits),
+    ("blkio_config.device_write_bps", "BlkioDeviceWriteBps", device_limits),
+    ("blkio_config.device_write_iops", "BlkioDeviceWriteIOps", device_limits),
+    ("blkio_config.weight", "BlkioWeight", number),
+    ("blkio_config.weight_device", "BlkioWeightDevice", device_limits),
+    ("cgroup", "CgroupnsMode", word),
+    ("cgroup_parent", "CgroupParent", word),
+    ("cpu_period", "CpuPeriod", microseconds),
+    ("cpu_quota", "CpuQuota", microseconds),
+    ("cpu_rt_period", "CpuRealtimePeriod", microseconds),
+    ("cpu_rt_runtime", "CpuRealtimeRuntime", microseconds),
+    ("cpu_shares", "CpuShares", number),
+    ("cpuset", "CpusetCpus", word),
+    ("device_cgroup_rules", "DeviceCgroupRules", list),
+    ("dns_opt", "DnsOptions", list),
+    ("dns_search", "DnsSearch", list),
+    ("domainname", "Domainname", word),
+    ("expose", "ExposedPorts", exposed_ports),
+    ("external_links", "Links", list),
+    ("ipc", "IpcMode", word),
+    ("logging", "LogConfig", log_config),
+    ("mac_address", "MacAddress", word),
+    ("mem_reservation", "MemoryReservation", size),
+    ("mem_swappiness", "MemorySwappiness", number),
+    ("memswap_limit", "MemorySwap", size),
+    ("oom_kill_disable", "OomKillDisable", |value| Ok(is_true(value).into())),
+    ("oom_score_adj", "OomScoreAdj", number),
+    ("pid", "PidMode", word),
+    ("pids_limit", "PidsLimit", number),
+    ("runtime", "Runtime", word),
+    ("stdin_open", "OpenStdin", |value| Ok(is_true(value).into())),
+    ("storage_opt", "StorageOpt", |value| Ok(json!(named_texts("", value)))),
+    ("tty", "Tty", |value| Ok(is_true(value).into())),
+    ("userns_mode", "UsernsMode", word),
+    ("uts", "UTSMode", word),
+];
+
+/// Reads an option into `service`; returns `false` for any other key.
+pub(super) fn read(service: &mut ProjectService, key: &str, value: &Yaml) -> Result<bool, String> {
+    if key == "blkio_config" {
+        for (part, value) in value.pairs() {
+            if !read(service, &format!("{key}.{part}"), value)? {
+                return Err(keys::refusal(part));
+            }
+        }
+        return Ok(true);
+    }
+
+    let Some((_, field, convert)) = OPTIONS.iter().find(|(known, ..)| *known == key) else {
+        return Ok(false);
+    };
+    // An unset variable leaves the default.
+    if value.text() != Some("") {
+        service.options.insert((*field).to_owned(), convert(value)?);
+    }
+    Ok(true)
+}
+
+/// Appends an entry to an option that is a list.
+pub(super) fn append(service: &mut ProjectService, field: &str, entry: String) {
+    if let Value::Array(entries) = service.options.entry(field.to_owned()).or_insert(json!([])) {
+        entries.push(entry.into());
+    }
+}
+
+impl ServiceReader<'_> {
+    /// Reads the keys that refer to files and to other services, after all other keys.
+    pub(super) fn references(
+        &mut self,
+        name: &str,
+        service: &mut ProjectService,
+        value: &Yaml,
+    ) -> Result<(), String> {
+        let modes = ["ipc", "pid"].into_iter().filter_map(|key| value.text_of(key));
+        for owner in modes.filter_map(|mode| mode.strip_prefix("service:")) {
+            service.depends_on.entry(owner.to_owned()).or_default();
+        }
+        for entry in value.items_of("volumes_from") {
+            let result = self.volumes_from(name, service, text(entry)?);
+            result.map_err(|error| format!("volumes_from: {error}"))?;
+        }
+
+        // Later files, and `labels`, take precedence.
+        for file in value.items_of("label_file").iter().rev() {
+            let lines = self.source.files.read(&self.resolve(text(file)?)?, FileRole::Variables)?;
+            for (label, text) in self.variables.read_file(&lines, &service.labels)? {
+                service.labels.entry(label).or_insert(text);
+            }
+        }
+
+        // The engine takes a profile of seccomp, and not its path.
+        for option in &mut service.privileges.security_opt {
+            if let Some(("seccomp", path)) = option.split_once([':', '='])
+                && !matches!(path, "unconfined" | "builtin")
+            {
+                let profile = self.source.files.read(&self.resolve(path)?, FileRole::Secret)?;
+                let profile: Value =
+                    serde_json::from_str(&profile).map_err(|error| format!("{path}: {error}"))?;
+                *option = format!("seccomp={profile}");
+            }
+        }
+        Ok(())
+    }
+
+    /// Gives a service the volumes of another one. They are listed, so that the service is paused
+    /// for their snapshots; the engine adds those that only the other image declares.
+    fn volumes_from(
+        &mut self,
+        name: &str,
+        service: &mut ProjectService,
+        entry: &str,
+    ) -> Result<(), String> {
+        let (owner, access) = entry.split_once(':').unwrap_or((entry, "rw"));
+        let definition = self.root.get("services").and_then(|services| services.get(owner));
+        let Some(definition) = definition.filter(|it| !it.items_of("volumes").is_empty()) else {
+            return Err(format!("Covey cannot tell the volumes of {entry}; list them under the `volumes` of {name}"));
+        };
+
+        let mut shared = ProjectService::default();
+        for volume in definition.items_of("volumes") {
+            self.volume(owner, &mut shared, volume)?;
+        }
+        for volume in shared.volumes {
+            let Mount { source, target, .. } = Mount::parse(&volume);
+            if service.volumes.iter().all(|own| Mount::parse(own).target != target) {
+                let read_only = (access == "ro").then(|| format!("{source}:{target}:ro"));
+                service.volumes.push(read_only.unwrap_or(volume));
+            }
+        }
+
+        service.depends_on.entry(owner.to_owned()).or_default();
+        append(service, "VolumesFrom", format!("service:{entry}"));
+        Ok(())
+    }
+}
+
+fn word(value: &Yaml) -> Result<Value, String> {
+    text(value).map(Value::from)
+}
+
+fn list(value: &Yaml) -> Result<Value, String> {
+    texts(value).map(Value::from)
+}
+
+fn number(value: &Yaml) -> Result<Value, String> {
+    parse_value::<i64>(value).map(Value::from)
+}
+
+/// Converts a size such as `1g`, or -1 for no limit.
+fn size(value: &Yaml) -> Result<Value, String> {
+    number(value).or_else(|_| bytes(value).map(Value::from))
+}
+
+fn microseconds(value: &Yaml) -> Result<Value, String> {
+    number(value).or_else(|_| Ok((nanoseconds(value)? / 1_000).into()))
+}
+
+fn device_limits(value: &Yaml) -> Result<Value, String> {
+    let limit = |entry: &Yaml| -> Result<Value, String> {
+        let (key, field) =
+            if entry.get("weight").is_some() { ("weight", "Weight") } else { ("rate", "Rate") };
+        let amount = bytes(entry.get(key).unwrap_or(&Yaml::Null))?;
+        Ok(json!({ "Path": entry.text_of("path"), field: amount }))
+    };
+    value.items().iter().map(limit).collect()
+}
+
+fn exposed_ports(value: &Yaml) -> Result<Value, String> {
+    let mut ports = Map::new();
+    for entry in texts(value)? {
+        let (range, protocol) = entry.split_once('/').unwrap_or((&entry, "tcp"));
+        // Some files write `8080:80` here, which publishes nothing.
+        let range = parse_range(range.rsplit(':').next().unwrap_or(range))?;
+        ports.extend(range.map(|number| (format!("{number}/{protocol}"), json!({}))));
+    }
+    Ok(ports.into())
+}
+
+fn log_config(value: &Yaml) -> Result<Value, String> {
+    let driver = value.get("driver").map(text).transpose()?.unwrap_or_default();
+    let options = named_texts("", value.get("options").unwrap_or(&Yaml::Null));
+    Ok(json!({ "Type": driver, "Config": options }))
+}
