@@ -95,13 +95,15 @@ pub(crate) async fn publish_project(
 
     let mut probes = ports.to_vec();
     for probe in &mut probes {
-        probe.number = probe.number.filter(|number| *number >= FIRST_UNPRIVILEGED);
+        let is_bound = project.bound_number(probe).is_some();
+        probe.number = probe.number.filter(|number| *number >= FIRST_UNPRIVILEGED && !is_bound);
     }
     let mut assigned_ports = assign(&probes).await?;
     for (assigned_port, port) in assigned_ports.iter_mut().zip(ports) {
         let target = project.target_of(&port.name);
         let service = target.and_then(|(service, _)| project.services.get(service));
-        assigned_port.local.number = port.number.unwrap_or(assigned_port.local.number);
+        let fixed_number = project.bound_number(port).or(port.number);
+        assigned_port.local.number = fixed_number.unwrap_or(assigned_port.local.number);
         assigned_port.local.is_published =
             service.is_some_and(|service| service.network != ServiceNetwork::Host);
         assigned_port.in_container = target.and_then(|(_, number)| number);
@@ -149,10 +151,7 @@ pub(crate) async fn watch_if_own<F: Future<Output = ()>>(
 
 /// Signals the start of a program that accepts no messages, once its ports have passed their checks.
 pub(crate) async fn watch_start(ports: Vec<AssignedPort>, signals: mpsc::Sender<Signal>) {
-    if ports.is_empty() {
-        sleep(SETTLE_TIME).await;
-    }
-    wait_until_healthy(&ports).await;
+    wait_for_start(&ports).await;
     if signals.send(Signal::Ready).await.is_ok() {
         watch(ports, signals).await;
     }
@@ -168,6 +167,14 @@ pub(crate) async fn watch(ports: Vec<AssignedPort>, signals: mpsc::Sender<Signal
     let checks = ports.iter().map(|port| Box::pin(port.local.until_unhealthy()));
     let (reason, ..) = futures::future::select_all(checks).await;
     let _program_gone = signals.send(Signal::Failed(reason)).await;
+}
+
+/// Waits until a program that accepts no messages counts as started.
+pub(crate) async fn wait_for_start(ports: &[AssignedPort]) {
+    if ports.is_empty() {
+        sleep(SETTLE_TIME).await;
+    }
+    wait_until_healthy(ports).await;
 }
 
 async fn wait_until_healthy(ports: &[AssignedPort]) {

@@ -3,7 +3,7 @@
 use std::{ffi::OsString, io::ErrorKind, path::Path, time::Duration};
 
 use covey_os::volume;
-use covey_types::agent::Requirement;
+use covey_types::agent::{Requirement, image::PinnedImage};
 use tokio::{fs, task::spawn_blocking};
 
 use super::{
@@ -26,6 +26,8 @@ const MISSING_IMAGE_TTL: Duration = Duration::from_mins(5);
 const ENGINE_TTL: Duration = Duration::from_secs(15);
 /// Validity of a check of the engine's disk. Podman needs most of a second to name its folder.
 const ENGINE_SPACE_TTL: Duration = Duration::from_mins(1);
+/// Validity of a check that found the ports free. Each stack costs a list of all containers.
+const FREE_PORTS_TTL: Duration = Duration::from_mins(1);
 /// Cause of all requirements that are unmet for lack of an engine.
 const NO_ENGINE: &str = "neither Podman nor Docker can be reached";
 
@@ -63,6 +65,18 @@ pub(crate) async fn check(requirement: &Requirement) -> RequirementCheck {
             let check = async { check_space(container::storage_folder().await?).await };
             return RequirementCheck { unmet: check.await, valid_for: ENGINE_SPACE_TTL };
         }
+        Requirement::Ports { project, numbers } => {
+            let unmet = container::published_ports::describe_conflict(project, numbers).await;
+            let valid_for = if unmet.is_some() { Duration::ZERO } else { FREE_PORTS_TTL };
+            return RequirementCheck { unmet, valid_for };
+        }
+        Requirement::Disk { .. } | Requirement::Share { .. } => {
+            container::mount_survey::check(requirement).await
+        }
+        Requirement::ShareVolume { .. } => {
+            let unmet = container::mount_survey::check(requirement).await;
+            return RequirementCheck { unmet, valid_for: ENGINE_TTL };
+        }
         Requirement::CpuLimit => {
             let is_refused = matches!(spawn_blocking(cpu_limit::check_support).await, Ok(Err(_)));
             is_refused.then(|| "the CPU time of programs cannot be limited".to_owned())
@@ -83,13 +97,14 @@ async fn check_space(path: String) -> Option<String> {
     spawn_blocking(check).await.ok()?
 }
 
-async fn check_image(image: &str) -> RequirementCheck {
+async fn check_image(image: &PinnedImage) -> RequirementCheck {
+    let name = &image.name;
     let (unmet, valid_for) = match container::locate_image(image).await {
         ImageSource::NoEngine => (Some(NO_ENGINE.to_owned()), Duration::ZERO),
         ImageSource::Engine => (None, LOCAL_IMAGE_TTL),
         ImageSource::Registry => (None, REGISTRY_IMAGE_TTL),
         ImageSource::Nowhere => {
-            (Some(format!("the image {image} is missing, and cannot be pulled")), MISSING_IMAGE_TTL)
+            (Some(format!("the image {name} is missing, and cannot be pulled")), MISSING_IMAGE_TTL)
         }
         ImageSource::Unknown => (None, MISSING_IMAGE_TTL),
     };

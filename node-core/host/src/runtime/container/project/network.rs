@@ -1,13 +1,24 @@
-//! Networks of a project: its private one, and the default one of the engine.
+//! Networks of a project in the engine.
+//!
+//! A network that exists is used as it is, so that containers keep their subnet and their
+//! neighbours. The node removes only networks that it has created, and that no container refers to.
+
+mod attachment;
+mod definition;
+
+use std::{
+    collections::BTreeMap,
+    sync::{Arc, Weak},
+};
 
 use covey_types::{
-    NodeId,
-    agent::{AgentSpec, Project, ServiceNetwork},
+    Name, NodeId,
+    agent::{AgentSpec, Project, ProjectNetwork, ServiceNetwork},
 };
 use hyper::Method;
 use serde_json::{Value, json};
+use tokio::sync::Mutex;
 
-use super::{ProjectContainers, request::HOST_GATEWAY};
 use crate::runtime::{
     container::{
         engine::{Engine, EngineError, NODE_LABEL, node_filter},
@@ -16,104 +27,168 @@ use crate::runtime::{
     programs::Programs,
 };
 
-/// Returns the route to the node from the default network; `None` if no service is in that network.
-pub(super) async fn bridge_route(
+/// Ending of an entry of `extra_hosts` that stands for the computer.
+pub(super) const HOST_GATEWAY: &str = ":host-gateway";
+
+/// Names of the networks for which containers are about to be created. The lock also puts all
+/// creations and removals of networks in order.
+static CLAIMS: Mutex<Vec<Weak<str>>> = Mutex::const_new(Vec::new());
+
+/// Networks of a project, which the node does not remove while this value lives.
+#[derive(Debug, Default)]
+pub(super) struct ProjectNetworks {
+    /// Address at which each network reaches the node, by key; empty if no service needs one.
+    pub(super) node_addresses: BTreeMap<String, String>,
+    /// Route to the node from the default network of the engine.
+    pub(super) bridge_route: Option<NodeRoute>,
+    claims: Vec<Arc<str>>,
+}
+
+/// Creates the networks that the engine lacks, and lets the node listen in those from which
+/// services connect to it. May be called while the containers run.
+pub(super) async fn ensure(
     programs: &Programs,
     engine: &Engine,
-    project: &Project,
-) -> Result<Option<NodeRoute>, EngineError> {
-    const DEFAULT_NETWORK: &str = "bridge";
-
-    if project.services.values().all(|service| service.network != ServiceNetwork::Bridge) {
-        return Ok(None);
-    }
-
-    let route = engine.route_from(DEFAULT_NETWORK).await?;
-    if let Some(bridge) = route.bridge {
-        // The node opens its ports on the bridge while the engine creates the containers.
-        programs.container_networks.send_if_modified(|networks| {
-            networks.insert(DEFAULT_NETWORK.to_owned(), bridge) != Some(bridge)
-        });
-    }
-    Ok(Some(route))
-}
-
-/// Creates the private network, if a service uses it. Returns the address at which the services reach the
-/// node; `None` if they need none, or the engine has no such route.
-pub(super) async fn create(
-    programs: &Programs,
     spec: &AgentSpec,
     project: &Project,
-    containers: &ProjectContainers,
-) -> Result<Option<String>, EngineError> {
-    if project.services.values().all(|service| service.network != ServiceNetwork::Project) {
-        return Ok(None);
-    }
-    let (engine, name) = (&containers.engine, &containers.prefix);
-    engine.create_network(name, programs.node).await?;
+    prefix: &str,
+) -> Result<ProjectNetworks, EngineError> {
     let mut hosts = project.services.values().flat_map(|service| &service.extra_hosts);
-    let names_computer = hosts.any(|host| host.ends_with(HOST_GATEWAY));
-    if spec.depends_on.is_empty() && !names_computer {
-        return Ok(None);
+    let needs_node = !spec.depends_on.is_empty() || hosts.any(|host| host.ends_with(HOST_GATEWAY));
+    let mut networks = ProjectNetworks::default();
+
+    for (key, network) in project.used_networks() {
+        let name: Arc<str> = project.network_name(prefix, key).into();
+        let network = definition::with_labels(network, key, project, programs.node);
+        let mut claims = CLAIMS.lock().await;
+        claims.retain(|claim| claim.strong_count() > 0);
+        claims.push(Arc::downgrade(&name));
+        let description = engine.ensure_network(&name, &network).await?;
+        drop(claims);
+
+        if needs_node && definition::reaches_computer(&description) {
+            let route = engine.route_from(&name).await?;
+            listen(programs, format!("{} {name}", spec.name), &route);
+            if route.network_mode.is_none() {
+                networks.node_addresses.insert(key.to_owned(), route.address);
+            }
+        }
+        networks.claims.push(name);
     }
-    let route = engine.route_from(name).await?;
-    if let Some(bridge) = route.bridge {
-        programs.container_networks.send_modify(|networks| {
-            networks.insert(name.clone(), bridge);
-        });
+
+    let is_on_bridge = project.services.values().any(|it| it.network == ServiceNetwork::Bridge);
+    if is_on_bridge && (needs_node || project.compose_name.is_none()) {
+        let route = engine.route_from("bridge").await?;
+        listen(programs, "bridge".to_owned(), &route);
+        networks.bridge_route = Some(route);
     }
-    Ok(route.network_mode.is_none().then_some(route.address))
+    Ok(networks)
 }
 
-/// Removes the network, if it was created. Podman refuses that until the containers are removed.
-pub(super) async fn remove(programs: &Programs, containers: &ProjectContainers) {
-    let name = &containers.prefix;
-    programs.container_networks.send_if_modified(|networks| networks.remove(name).is_some());
-    let _tried_again = containers.engine.remove_network(name).await;
+/// Lets the node open its ports on the bridge of a route, while the engine creates the containers.
+fn listen(programs: &Programs, key: String, route: &NodeRoute) {
+    if let Some(bridge) = route.bridge {
+        let networks = &programs.container_networks;
+        networks.send_if_modified(|networks| networks.insert(key, bridge) != Some(bridge));
+    }
+}
+
+/// Closes the ports of the node in the networks of an agent that has ended.
+pub(super) fn stop_listening(programs: &Programs, agent: &Name) {
+    let prefix = format!("{agent} ");
+    programs.container_networks.send_if_modified(|networks| {
+        networks.extract_if(.., |key, _| key.starts_with(&prefix)).count() > 0
+    });
 }
 
 impl Engine {
-    /// Creates a network that no other network of the engine reaches. Docker does so by default;
-    /// Podman needs an option that only its own API accepts.
-    async fn create_network(&self, name: &str, node: NodeId) -> Result<(), EngineError> {
-        let labels = json!({ NODE_LABEL: node });
-        let (path, request) = if self.podman_version().await?.is_some() {
-            let request = json!({
-                "name": name,
-                "driver": "bridge",
-                "dns_enabled": true,
-                "options": { "isolate": "true" },
-                "labels": labels,
-            });
-            ("/v4.0.0/libpod/networks/create", request)
-        } else {
-            ("/networks/create", json!({ "Name": name, "Driver": "bridge", "Labels": labels }))
-        };
-        self.call(Method::POST, path, Some(&request)).await.map(drop)
-    }
-
-    pub(in crate::runtime::container) async fn remove_network(
+    /// Makes the network `name` fit its definition, and returns its description.
+    async fn ensure_network(
         &self,
         name: &str,
-    ) -> Result<(), EngineError> {
-        match self.call(Method::DELETE, &format!("/networks/{name}"), None).await {
-            Ok(_) | Err(EngineError::Missing(_)) => Ok(()),
-            Err(error) => Err(error),
+        network: &ProjectNetwork,
+    ) -> Result<Value, EngineError> {
+        let path = format!("/networks/{name}");
+        let existing = match self.get::<Value>(&path).await {
+            // The engine also takes a name such as `db` for the beginning of an id.
+            Ok(found) => Some(found).filter(|it| it.get("Name").is_some_and(|own| own == name)),
+            Err(EngineError::Missing(_)) => None,
+            Err(error) => return Err(error),
+        };
+
+        if let Some(existing) = existing {
+            let Some(key) = definition::difference(network, &existing) else { return Ok(existing) };
+            self.remove_outdated_network(name, key).await?;
+        } else if network.external {
+            return Err(EngineError::Missing(format!(
+                "there is no network {name} on this computer: start the stack that creates it, or \
+                 run `docker network create {name}`"
+            )));
         }
+
+        let is_podman = self.podman_version().await?.is_some();
+        let (creation, request) = match definition::for_podman(name, network) {
+            Some(request) if is_podman => ("/v4.0.0/libpod/networks/create", request),
+            _ => ("/networks/create", definition::for_docker(name, network)),
+        };
+        self.call(Method::POST, creation, Some(&request)).await?;
+        self.get(&path).await
     }
 
-    /// Removes the networks of a node, except those that Podman keeps for ended containers.
+    /// Removes a network whose setting `key` differs from the file, unless a container needs it.
+    async fn remove_outdated_network(&self, name: &str, key: &str) -> Result<(), EngineError> {
+        let containers: Vec<Value> = self.get("/containers/json?all=true").await?;
+        let members: Vec<&Value> = containers.iter().filter(|it| is_member(it, name)).collect();
+        let is_discarded = |container: &Value| {
+            container.get("Labels").and_then(|labels| labels.get(NODE_LABEL)).is_some()
+                && container.get("State").is_some_and(|it| it != "running" && it != "paused")
+        };
+        if let Some(member) = members.iter().find(|member| !is_discarded(member)) {
+            let member = member.pointer("/Names/0").and_then(Value::as_str).unwrap_or_default();
+            return Err(EngineError::Reported(format!(
+                "the network {name} exists with another `{key}`, and the container {} uses it: \
+                 remove that container, or give the network another name",
+                member.trim_start_matches('/')
+            )));
+        }
+
+        // Podman keeps a network for its ended containers.
+        for member in members {
+            let request = json!({ "Container": member.get("Id"), "Force": true });
+            let path = format!("/networks/{name}/disconnect");
+            let _removed_meanwhile = self.call(Method::POST, &path, Some(&request)).await;
+        }
+        self.call(Method::DELETE, &format!("/networks/{name}"), None).await.map(drop)
+    }
+
+    /// Removes the unused networks of a node. A stopped container counts as a user, because it
+    /// could not start in a new network of the same name.
     pub(in crate::runtime::container) async fn clear_networks(
         &self,
         node: NodeId,
     ) -> Result<(), EngineError> {
+        let claims = CLAIMS.lock().await;
+        let claimed: Vec<Arc<str>> = claims.iter().filter_map(Weak::upgrade).collect();
         let networks: Vec<Value> =
             self.get(&format!("/networks?filters={}", node_filter(node))).await?;
+        if networks.is_empty() {
+            return Ok(());
+        }
+
+        let containers: Vec<Value> = self.get("/containers/json?all=true").await?;
         for network in &networks {
-            if let Some(name) = network.get("Name").and_then(Value::as_str) {
-                let _in_use = self.remove_network(name).await;
+            if let Some(name) = network.get("Name").and_then(Value::as_str)
+                && !claimed.iter().any(|claim| **claim == *name)
+                && !containers.iter().any(|container| is_member(container, name))
+            {
+                let _in_use = self.call(Method::DELETE, &format!("/networks/{name}"), None).await;
             }
         }
         Ok(())
     }
+}
+
+/// Returns `true` if an entry of the engine's list of containers refers to a network.
+fn is_member(container: &Value, network: &str) -> bool {
+    container.pointer("/NetworkSettings/Networks").and_then(|all| all.get(network)).is_some()
 }

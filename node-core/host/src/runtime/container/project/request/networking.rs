@@ -1,0 +1,139 @@
+//! Networks, ports and host names in the request that creates a container.
+
+use std::{
+    collections::BTreeMap,
+    net::{IpAddr, Ipv4Addr},
+};
+
+use covey_types::agent::{ProjectService, ServiceNetwork};
+use serde_json::{Value, json};
+
+use super::ProjectPlan;
+use crate::runtime::container::{project::network::HOST_GATEWAY, route::NodeRoute};
+
+/// Host name under which containers in the default network reach the node.
+const NODE_NAME: &str = "host.docker.internal";
+
+impl ProjectPlan<'_> {
+    /// Returns the field `NetworkMode`; `None` for the default of the engine.
+    pub(super) fn network_mode(&self, service: &ProjectService) -> Option<String> {
+        Some(match &service.network {
+            ServiceNetwork::Project => {
+                self.project.network_name(self.prefix, service.endpoints().first()?.0)
+            }
+            ServiceNetwork::Bridge => {
+                let special_mode = self.bridge_route_of(service).and_then(|it| it.network_mode);
+                special_mode.or(self.project.compose_name.as_ref().map(|_| "bridge"))?.to_owned()
+            }
+            ServiceNetwork::Host => "host".to_owned(),
+            ServiceNetwork::None => "none".to_owned(),
+            ServiceNetwork::Service(owner) => {
+                format!("container:{}", self.project.container_name(self.prefix, owner))
+            }
+            ServiceNetwork::Container(name) => format!("container:{name}"),
+        })
+    }
+
+    /// Returns the field `EndpointsConfig`: the interfaces of a service, by network.
+    pub(super) fn endpoints(&self, name: &str, service: &ProjectService) -> BTreeMap<String, Value> {
+        let mut endpoints = BTreeMap::new();
+        for (key, mut endpoint) in service.endpoints() {
+            endpoint.aliases.insert(name.to_owned());
+            let has_address = endpoint.ipv4_address.is_some()
+                || endpoint.ipv6_address.is_some()
+                || !endpoint.link_local_ips.is_empty();
+            let addresses = json!({
+                "IPv4Address": endpoint.ipv4_address,
+                "IPv6Address": endpoint.ipv6_address,
+                "LinkLocalIPs": endpoint.link_local_ips,
+            });
+
+            let settings = json!({
+                "Aliases": endpoint.aliases,
+                "Links": service.options.get("Links").map(|links| self.resolve(links, "")),
+                "IPAMConfig": has_address.then_some(addresses),
+                "MacAddress": endpoint.mac_address,
+                "DriverOpts": endpoint.driver_opts,
+                "GwPriority": Some(endpoint.gw_priority).filter(|priority| *priority != 0),
+            });
+            endpoints.insert(self.project.network_name(self.prefix, key), settings);
+        }
+        endpoints
+    }
+
+    /// Returns the addresses on the computer by the port in the container, such as `80/tcp`.
+    pub(super) fn port_bindings(&self, service: &ProjectService) -> BTreeMap<String, Vec<Value>> {
+        let mut bindings = BTreeMap::<String, Vec<Value>>::new();
+        if !service.network.publishes_ports() {
+            return bindings;
+        }
+        let mut add = |port: String, address: Option<IpAddr>, number: Option<u16>| {
+            let address = address.map(|ip| ip.to_string()).unwrap_or_default();
+            let number = number.map(|number| number.to_string()).unwrap_or_default();
+            bindings.entry(port).or_default().push(json!({ "HostIp": address, "HostPort": number }));
+        };
+
+        for binding in &service.bindings {
+            for (number, target) in binding.pairs() {
+                add(format!("{target}/{}", binding.protocol), binding.address, number);
+            }
+        }
+
+        // The gateway needs a way in, also where the service has no binding for it.
+        for (port, assigned_port) in self.context.spec.ports.iter().zip(self.ports) {
+            if service.ports.iter().any(|link| link.name == port.name)
+                && self.project.bound_number(port).is_none()
+            {
+                let target = format!("{}/tcp", assigned_port.own_number());
+                add(target, Some(Ipv4Addr::LOCALHOST.into()), Some(assigned_port.local.number));
+            }
+        }
+        bindings
+    }
+
+    /// Returns the stated host names, and those of the agents that the project depends on. A service
+    /// of the same name hides such an agent.
+    pub(super) fn extra_hosts(&self, service: &ProjectService) -> Vec<String> {
+        let Some(address) = self.node_address(service) else { return service.extra_hosts.clone() };
+        let resolve = |host: &String| match host.strip_suffix(HOST_GATEWAY) {
+            Some(name) => format!("{name}:{address}"),
+            None => host.clone(),
+        };
+        let mut hosts: Vec<String> = service.extra_hosts.iter().map(resolve).collect();
+        let is_on_bridge = service.network == ServiceNetwork::Bridge;
+        if is_on_bridge {
+            hosts.push(format!("{NODE_NAME}:{address}"));
+        }
+
+        for dependency in &self.context.spec.depends_on {
+            let agent = dependency.on.as_str().rsplit('/').next().unwrap_or_default();
+            hosts.push(format!("{agent}.localhost:{address}"));
+            if is_on_bridge || !self.project.services.contains_key(agent) {
+                hosts.push(format!("{agent}:{address}"));
+            }
+        }
+        hosts
+    }
+
+    /// Returns the address at which a service reaches the node.
+    fn node_address(&self, service: &ProjectService) -> Option<&str> {
+        match service.network {
+            ServiceNetwork::Project => {
+                let mut keys = service.endpoints().into_iter().map(|(key, _)| key);
+                keys.find_map(|key| self.networks.node_addresses.get(key)).map(String::as_str)
+            }
+            ServiceNetwork::Bridge => self.bridge_route_of(service).map(|it| it.address.as_str()),
+            ServiceNetwork::Host => Some("127.0.0.1"),
+            ServiceNetwork::None | ServiceNetwork::Service(_) | ServiceNetwork::Container(_) => None,
+        }
+    }
+
+    /// Returns the route to the node for a service in the default network. A route with a special
+    /// network mode opens all of loopback, so only a service that connects to agents gets it.
+    fn bridge_route_of(&self, service: &ProjectService) -> Option<&NodeRoute> {
+        let connects_to_agents = !self.context.spec.depends_on.is_empty()
+            || service.extra_hosts.iter().any(|host| host.ends_with(HOST_GATEWAY));
+        let route = self.networks.bridge_route.as_ref();
+        route.filter(|route| route.network_mode.is_none() || connects_to_agents)
+    }
+}

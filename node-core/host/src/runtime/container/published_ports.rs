@@ -1,0 +1,182 @@
+//! TCP ports that the containers of this computer publish, whoever has created them.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    path::{Path, PathBuf},
+    time::Duration,
+};
+
+use covey_types::agent::Project;
+use http_body_util::BodyExt as _;
+use hyper::Method;
+use serde::Deserialize;
+use serde_json::Value;
+use tokio::{
+    fs,
+    sync::watch,
+    time::{Instant, sleep, timeout},
+};
+
+use super::engine::{Engine, EngineError, NODE_LABEL, no_response};
+
+/// Time for which the port of a removed container stays free for its next `docker compose up`.
+const RETENTION: Duration = Duration::from_hours(24);
+/// Longest time between two scans, for an engine that loses events.
+const SCAN_INTERVAL: Duration = Duration::from_mins(1);
+/// Interval between attempts to reach an engine.
+const CONNECT_INTERVAL: Duration = Duration::from_secs(5);
+/// Path of the events that change ports: `{"event":["create","start","die"]}`, URL-encoded.
+const EVENTS: &str = "/events?filters=%7B%22event%22%3A%5B%22create%22%2C%22start%22%2C%22die%22%5D%7D";
+
+/// Entry of the engine's list of containers.
+#[derive(Debug, Deserialize)]
+#[serde(rename_all = "PascalCase")]
+struct ListedPublisher {
+    id: String,
+    names: Vec<String>,
+    state: String,
+    labels: Option<BTreeMap<String, String>>,
+    /// Open ports; none while the container is stopped.
+    ports: Option<Vec<Value>>,
+}
+
+/// Ports that the gateway leaves to the containers of this computer.
+#[derive(Debug, Default)]
+struct ReservedPorts {
+    /// File that keeps the ports of foreign containers, because the node may start before the engine.
+    file: PathBuf,
+    /// Ports of foreign containers, each with the time at which it was last seen.
+    foreign: BTreeMap<u16, Instant>,
+    /// Stated ports of each foreign container, by id.
+    stated: BTreeMap<String, Vec<u16>>,
+}
+
+/// Keeps `ports` equal to the ports that containers have, or will want at their next start; never
+/// returns. `home` is the folder of the node.
+pub(crate) async fn follow(home: &Path, ports: &watch::Sender<Option<BTreeSet<u16>>>) {
+    let file = home.join("container-ports.json");
+    let stored = fs::read(&file).await.unwrap_or_default();
+    let stored: Vec<u16> = serde_json::from_slice(&stored).unwrap_or_default();
+    let foreign = stored.into_iter().map(|number| (number, Instant::now())).collect();
+    let mut reserved = ReservedPorts { file, foreign, ..ReservedPorts::default() };
+
+    loop {
+        if let Ok(engine) = Engine::find().await
+            && let Err(error) = reserved.follow_engine(&engine, ports).await
+        {
+            tracing::debug!(%error, "cannot follow the ports of containers");
+        }
+        ports.send_modify(|ports| {
+            ports.get_or_insert_with(|| reserved.foreign.keys().copied().collect());
+        });
+        sleep(CONNECT_INTERVAL).await;
+    }
+}
+
+/// Describes a running container outside the compose project `project` that has one of `numbers`.
+pub(crate) async fn describe_conflict(project: &str, numbers: &[u16]) -> Option<String> {
+    let engine = Engine::find().await.ok()?;
+    let containers: Vec<ListedPublisher> = engine.get("/containers/json").await.ok()?;
+
+    let mut others = containers.iter().filter(|it| it.label(Project::COMPOSE_LABEL) != Some(project));
+    others.find_map(|container| {
+        let number = container.open_ports().find(|number| numbers.contains(number))?;
+        let name = container.names.first()?.trim_start_matches('/');
+        Some(format!("the container {name} uses port {number}"))
+    })
+}
+
+impl ReservedPorts {
+    /// Scans the containers after each event, until the engine fails.
+    async fn follow_engine(
+        &mut self,
+        engine: &Engine,
+        ports: &watch::Sender<Option<BTreeSet<u16>>>,
+    ) -> Result<(), EngineError> {
+        ports.send_replace(Some(self.scan(engine).await?));
+
+        let response = timeout(SCAN_INTERVAL, engine.request(Method::GET, EVENTS, None)).await;
+        let mut events = response.map_err(no_response)??.into_body();
+        loop {
+            ports.send_replace(Some(self.scan(engine).await?));
+            if let Ok(None | Some(Err(_))) = timeout(SCAN_INTERVAL, events.frame()).await {
+                return Ok(());
+            }
+        }
+    }
+
+    async fn scan(&mut self, engine: &Engine) -> Result<BTreeSet<u16>, EngineError> {
+        let containers: Vec<ListedPublisher> = engine.get("/containers/json?all=true").await?;
+        self.stated.retain(|id, _| containers.iter().any(|container| container.id == *id));
+
+        let mut own = BTreeSet::new();
+        for container in &containers {
+            if container.label(NODE_LABEL).is_some() {
+                own.extend(container.open_ports());
+            } else if !self.stated.contains_key(&container.id)
+                && let Ok(found) = engine.get(&format!("/containers/{}/json", container.id)).await
+            {
+                self.stated.insert(container.id.clone(), stated_ports(&found));
+            }
+        }
+
+        let before: BTreeSet<u16> = self.foreign.keys().copied().collect();
+        let foreign = self.update(&own, Instant::now());
+        if foreign != before {
+            let text = serde_json::to_vec(&foreign).unwrap_or_default();
+            if let Err(error) = fs::write(&self.file, text).await {
+                tracing::debug!(%error, "cannot store the ports of containers");
+            }
+        }
+        Ok(&foreign | &own)
+    }
+
+    /// Returns the ports of foreign containers. A port in `own` has passed to an adopted stack.
+    fn update(&mut self, own: &BTreeSet<u16>, now: Instant) -> BTreeSet<u16> {
+        self.foreign.extend(self.stated.values().flatten().map(|number| (*number, now)));
+        self.foreign.retain(|number, seen| !own.contains(number) && now < *seen + RETENTION);
+        self.foreign.keys().copied().collect()
+    }
+}
+
+impl ListedPublisher {
+    fn label(&self, name: &str) -> Option<&str> {
+        self.labels.as_ref()?.get(name).map(String::as_str)
+    }
+
+    fn open_ports(&self) -> impl Iterator<Item = u16> {
+        // Podman lists the ports of stopped containers too.
+        let is_active = matches!(self.state.as_str(), "running" | "paused");
+        let ports = self.ports.iter().flatten();
+        ports
+            .filter(move |port| is_active && port.get("Type").is_some_and(|kind| kind == "tcp"))
+            .filter_map(|port| u16::try_from(port.get("PublicPort")?.as_u64()?).ok())
+    }
+}
+
+/// Returns the fixed TCP ports in the description of a container.
+fn stated_ports(description: &Value) -> Vec<u16> {
+    let ports = description.pointer("/HostConfig/PortBindings").and_then(Value::as_object);
+    let tcp_ports = ports.into_iter().flatten().filter(|(port, _)| port.ends_with("/tcp"));
+    let bindings = tcp_ports.filter_map(|(_, bindings)| bindings.as_array()).flatten();
+    bindings.filter_map(|binding| binding.get("HostPort")?.as_str()?.parse().ok()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn port_of_a_removed_container_is_kept_for_a_day_unless_it_is_adopted() {
+        let stated = [("a".to_owned(), vec![80, 8_080])].into();
+        let mut ports = ReservedPorts { stated, ..ReservedPorts::default() };
+        let (none, now) = (BTreeSet::new(), Instant::now());
+        ports.update(&none, now);
+
+        ports.stated.clear();
+
+        assert_eq!(ports.update(&none, now + RETENTION / 2), [80, 8_080].into());
+        assert_eq!(ports.update(&[80].into(), now + RETENTION / 2), [8_080].into());
+        assert_eq!(ports.update(&none, now + RETENTION), none);
+    }
+}
