@@ -15,6 +15,8 @@ pub struct Entrance {
     pub hosts: BTreeMap<String, Name>,
     /// Agents whose clients keep their replica.
     pub with_affinity: BTreeSet<Name>,
+    /// Compose stacks. They expect the true address of a client, which the gateway cannot give.
+    pub stacks: BTreeSet<Name>,
     /// Published numbers of HTTP ports, on loopback.
     pub published: BTreeMap<u16, Name>,
     /// Published numbers of HTTP ports, for devices.

@@ -327,7 +327,8 @@ impl DecisionInputs<'_> {
         }
         let gossip = self.view.gossip;
         let home = lineage.and_then(|lineage| self.candidate(lineage.home()?));
-        if let Some(home) = home.filter(|home| exclusions_of(self.view, desired, home).is_empty()) {
+        let mut homes = home.into_iter().chain(self.origin_of_stack(desired.spec));
+        if let Some(home) = homes.find(|home| exclusions_of(self.view, desired, home).is_empty()) {
             return TargetChoice::Node(home.node);
         }
         let is_capable = |candidate: &&PlacementCandidate<'_>| {
@@ -342,6 +343,13 @@ impl DecisionInputs<'_> {
             self.candidates.iter().filter(is_capable),
         )
         .map_or(TargetChoice::Nowhere(HoldReason::Nowhere), TargetChoice::Node)
+    }
+
+    /// Returns the stationary computer that has applied the file of a stack. The router and other
+    /// stacks expect its ports and networks there.
+    fn origin_of_stack(&self, spec: &AgentSpec) -> Option<&PlacementCandidate<'_>> {
+        let origin = self.candidate(spec.compose_project()?.home?)?;
+        (!origin.summary?.portable).then_some(origin)
     }
 
     /// Returns the assigned node while it is eligible, or else the nodes among which the steward

@@ -8,6 +8,9 @@
 //!
 //! A listener takes the place of any local server with that number. A node that runs only its own
 //! programs therefore listens for the agents of others only if it has the label `tcp-NUMBER`.
+//!
+//! On the computer that runs a stack, the engine has the numbers of its bindings, and the node has
+//! no listener at them.
 
 mod entrance;
 
@@ -15,7 +18,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
     agent::{
-        AgentPhase, AgentSpec, Port, PortProtocol, ProgramPolicy, Runtime, RuntimeKind,
+        AgentPhase, AgentSpec, BindingProtocol, Port, PortBinding, PortProtocol, ProgramPolicy, Runtime, RuntimeKind,
         ServiceNetwork, SpecError,
     },
     certificate::Role,
@@ -99,6 +102,8 @@ impl TcpPorts {
 
     /// Closes the ports of a program that is about to start on this node.
     pub(super) fn close(&mut self, spec: &AgentSpec, out: &mut Outbox) {
+        self.close_bindings(spec, out);
+
         let is_unused_by_program = |number: &u16, _: &mut Name| {
             loopback_ports(spec).all(|(program_port, _)| program_port != *number)
         };
@@ -118,6 +123,24 @@ impl TcpPorts {
         let old_count = self.entrance.lan_tcp.len();
         self.entrance.lan_tcp.retain(is_unused_by_program);
         if self.entrance.lan_tcp.len() < old_count {
+            out.effect(Effect::Serve(Box::new(self.entrance.clone())));
+        }
+    }
+
+    /// Closes all listeners at the numbers that the engine is about to publish.
+    fn close_bindings(&mut self, spec: &AgentSpec, out: &mut Outbox) {
+        let close = |ports: &mut BTreeMap<u16, Name>| {
+            ports.extract_if(.., |number, _| spec.binds(*number)).count() > 0
+        };
+
+        if close(&mut self.open) {
+            out.effect(Effect::Listen(self.open.clone()));
+        }
+        if close(&mut self.for_containers) {
+            out.effect(Effect::ListenForContainers(self.for_containers.clone()));
+        }
+        let Entrance { published, lan_published, lan_tcp, .. } = &mut self.entrance;
+        if [published, lan_published, lan_tcp].map(close).contains(&true) {
             out.effect(Effect::Serve(Box::new(self.entrance.clone())));
         }
     }
@@ -145,7 +168,10 @@ impl TcpPorts {
             holder.map_or(neighbours.is_empty(), |(node, _)| !neighbours.contains(&node))
         };
         let local_ports = hosted.values().flat_map(|hosted| loopback_ports(&hosted.spec));
-        let local_ports: BTreeSet<u16> = local_ports.map(|(number, _)| number).collect();
+        let mut local_ports: BTreeSet<u16> = local_ports.map(|(number, _)| number).collect();
+        let bindings = || hosted.values().flat_map(|hosted| hosted.spec.bindings());
+        let tcp_bindings = bindings().filter(|binding| binding.protocol == BindingProtocol::Tcp);
+        local_ports.extend(tcp_bindings.flat_map(PortBinding::pairs).filter_map(|(number, _)| number));
         let should_run =
             |name: Name| desired_state(gossip, &name).is_some_and(|desired| desired.intent.run);
         // Two partitions may have assigned the same number. The first name then wins on every node.
@@ -162,6 +188,10 @@ impl TcpPorts {
         for hosted in hosted.values().filter(|hosted| !is_starting_program(hosted)) {
             let numbers = hosted.spec.ports.iter().filter_map(Port::tcp_number);
             for_containers.extend(numbers.map(|number| (number, hosted.spec.name.clone())));
+        }
+        // Containers reach a binding by themselves, unless it is on loopback.
+        for binding in bindings().filter(|it| it.address.is_none_or(|ip| !ip.is_loopback())) {
+            for_containers.retain(|number, _| !binding.takes(*number));
         }
         self.consent = ListenerConsent::of(me, view);
         let ListenerConsent { may_call, requested, .. } = &self.consent;
@@ -192,8 +222,8 @@ fn would_run_here(name: &Name, me: NodeId, gossip: &GossipState) -> bool {
     })
 }
 
-/// Returns `true` if the container engine opens all TCP ports of an agent. The engine opens them
-/// only on loopback, so they do not collide with the listeners for containers and devices.
+/// Returns `true` if the container engine opens all TCP ports of an agent. Apart from bindings, it
+/// opens them on loopback, where they do not collide with the listeners for containers and devices.
 fn is_published_by_engine(spec: &AgentSpec) -> bool {
     match &spec.runtime {
         Runtime::Project(project) => {
@@ -294,7 +324,9 @@ pub(super) fn choose_numbers(
     let mut taken_ports: Vec<(u16, &Port, &Name)> = Vec::new();
     for other_spec in agent_specs(gossip).filter(|other_spec| other_spec.name != spec.name) {
         let owner = &other_spec.name;
-        taken_ports.extend(loopback_ports(other_spec).map(|(number, port)| (number, port, owner)));
+        let ports = loopback_ports(other_spec);
+        let ports = ports.filter(|(number, _)| !spec.may_share_port(other_spec, *number));
+        taken_ports.extend(ports.map(|(number, port)| (number, port, owner)));
     }
     for (wanted_number, port) in loopback_ports(spec) {
         // HTTP ports are reached by name, so agents on different nodes may share a number.

@@ -11,6 +11,7 @@
 //! - [`detour`] leads requests around members that have fallen silent.
 //! - [`lan`] serves agents to devices without Covey, and [`entrance`] decides who gets in.
 //! - [`tls`] does the same with HTTPS.
+//! - [`stack_ports`] leaves ports to the containers of this computer.
 //! - [`names`] selects the agent by the host name, and the replica by the client.
 //! - [`upload`] lets an agent refuse a body early.
 //! - [`models`] selects the agent by the model that a request names.
@@ -61,12 +62,14 @@ mod reports;
 mod reserved;
 mod served_by;
 mod server;
+mod stack_ports;
 mod tls;
 mod trace;
 mod tunnel;
 mod upload;
 
 use std::{
+    io::ErrorKind,
     sync::{Arc, OnceLock},
     time::Duration,
 };
@@ -84,6 +87,7 @@ use self::{
     detour::wait_for_detour,
     entrance::EntranceTable,
     listeners::BlockedPorts,
+    stack_ports::ContainerPorts,
 };
 use crate::{
     base::{Base, requests::RequestQueue, supervisor::Supervisor},
@@ -115,6 +119,7 @@ pub(crate) struct Gateway {
     consensus: ConsensusHandle,
     connections: Connections,
     blocked_ports: BlockedPorts,
+    container_ports: ContainerPorts,
     entrance: EntranceTable,
     /// Port of the pages of agents on this node, once the HTTP endpoint is open.
     endpoint_port: Arc<OnceLock<u16>>,
@@ -205,6 +210,7 @@ pub(crate) fn start(
         consensus: base.consensus.clone(),
         connections,
         blocked_ports: BlockedPorts::default(),
+        container_ports: ContainerPorts::default(),
         entrance: EntranceTable::new(settings),
         endpoint_port: Arc::default(),
         meters,
@@ -215,6 +221,7 @@ pub(crate) fn start(
         tasks,
     };
     base.supervise_with("traffic reports", gateway.clone(), reports::send_reports);
+    base.supervise_with("ports of containers", gateway.clone(), stack_ports::follow);
     gateway
 }
 
@@ -224,9 +231,13 @@ impl Gateway {
         &self.meters
     }
 
-    /// Returns the TCP ports of agents at which this node cannot listen.
+    /// Returns the TCP ports of agents at which this node cannot listen. The low ports of a stack do
+    /// not count: without root, only the engine of its own computer is expected to open them.
     pub(crate) fn blocked_ports(&self) -> Vec<BlockedPort> {
-        self.blocked_ports.list()
+        let mut ports = self.blocked_ports.list();
+        let stacks = &self.entrance.addresses.borrow().stacks;
+        ports.retain(|it| it.cause != ErrorKind::PermissionDenied || !stacks.contains(&it.agent));
+        ports
     }
 
     /// Records the port at which this node serves the pages of agents. The first port stays.

@@ -47,7 +47,7 @@ const SERVICE_GAUGES: [ServiceGauge; 5] = [
     ("covey_service_healthy_replicas", "Replicas that run and are healthy.", |agent| {
         Some((agent.health == AgentHealth::Healthy).into())
     }),
-    ("covey_service_recent_requests", "Requests in the last minute.", |agent| {
+    ("covey_service_recent_requests", "Requests through gateways in the last minute.", |agent| {
         agent.traffic?.requests_per_min
     }),
     ("covey_service_recent_errors", "Server errors in the last minute.", |agent| {

@@ -14,14 +14,15 @@ pub(super) fn problems(specs: Vec<&AgentSpec>) -> Vec<ProblemView> {
     let mut owners = BTreeMap::new();
     let mut problems = Vec::new();
 
-    for AgentSpec { name, ports, .. } in specs {
+    for spec @ AgentSpec { name, ports, .. } in specs {
         let hosts = ports.iter().flat_map(|port| port.hosts.iter().cloned());
         let numbers = ports.iter().filter_map(|port| port.published.or(port.tcp_number()));
         let mut clash = None;
-        for address in hosts.chain(numbers.map(|number| format!("port {number}"))) {
-            let owner = *owners.entry(address.clone()).or_insert(name);
-            if owner != name {
-                clash = Some(format!("{owner} and {name} both use {address}"));
+        let numbers = numbers.map(|number| (format!("port {number}"), Some(number)));
+        for (address, number) in hosts.map(|host| (host, None)).chain(numbers) {
+            let owner = *owners.entry(address.clone()).or_insert(spec);
+            if owner.name != *name && !number.is_some_and(|it| spec.may_share_port(owner, it)) {
+                clash = Some(format!("{} and {name} both use {address}", owner.name));
             }
         }
 

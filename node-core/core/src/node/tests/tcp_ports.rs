@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use covey_types::{
     agent::{
         AgentSpec, ExitReason, Port, PortProtocol, PortReach, Program, Project, ProjectService,
-        PublishedPort, Runtime, ServiceNetwork, SpecError,
+        PortBinding, PublishedPort, Runtime, ServiceNetwork, SpecError,
     },
     ids::Name,
 };
@@ -149,6 +149,35 @@ fn starting_project_closes_ports_only_in_the_network_of_the_computer() {
 
         assert_eq!((node.started.len(), node.entrance.lan_tcp.len()), (1, open_count));
     }
+}
+
+#[test]
+fn stacks_of_two_computers_share_a_port_at_which_their_hosts_do_not_listen() {
+    let mut node = TestNode::start();
+    let stack = |name: &str, home: u8| {
+        let service = ProjectService {
+            image: "web".to_owned(),
+            ports: vec![PublishedPort { name: "web".to_owned(), target: Some(80) }],
+            bindings: vec![PortBinding { number: Some(8_080), target: 80, ..PortBinding::default() }],
+            ..ProjectService::default()
+        };
+        let project = Project {
+            services: [("web".to_owned(), service)].into(),
+            compose_name: Some(name.to_owned()),
+            home: Some(covey_types::NodeId([home; 32])),
+            ..Project::default()
+        };
+        let port = Port { published: Some(8_080), reach: PortReach::Lan, ..Port::default() };
+        project.into_spec(Name::new(name).unwrap(), vec![port])
+    };
+
+    for (name, home, is_accepted) in [("a", 101, true), ("b", 101, false), ("c", 102, true)] {
+        node.command(start(stack(name, home), false));
+        node.sync();
+
+        assert_eq!(node.replies.pop().unwrap().1.is_ok(), is_accepted, "{name}");
+    }
+    assert!(node.entrance.published.is_empty() && node.entrance.lan_published.is_empty());
 }
 
 #[test]

@@ -71,6 +71,9 @@ impl TcpPorts {
             if spec.ports.iter().any(|port| port.affinity) {
                 entrance.with_affinity.insert(spec.name.clone());
             }
+            if spec.compose_project().is_some() {
+                entrance.stacks.insert(spec.name.clone());
+            }
             let should_run = |name: Name| {
                 desired_state(view.gossip, &name).is_some_and(|desired| desired.intent.run)
             };
@@ -104,6 +107,7 @@ impl TcpPorts {
         let may_open = |number: u16| {
             is_on_computer || requested.contains(&number) || would_run_here(name, me, gossip)
         };
+        let may_be_on_computer = is_on_computer || nodes.is_empty() && !neighbours.is_empty();
         let mut service_port = None;
         for port in spec.ports.iter().rev().filter(|port| is_open_to_lan(spec, port, gossip)) {
             let Some(number) = port.tcp_number() else { continue };
@@ -126,6 +130,7 @@ impl TcpPorts {
             if let Some(number) = port.published_number()
                 && is_first_on_computer
                 && !local_ports.contains(&number)
+                && !(may_be_on_computer && spec.binds(number))
                 && may_open(number)
             {
                 entrance.published.insert(number, name.clone());
@@ -162,7 +167,8 @@ pub(super) fn check_claims(spec: &AgentSpec, gossip: &GossipState) -> Result<Vec
         if let Some(host) = spec.ports.iter().flat_map(|port| &port.hosts).find(is_taken) {
             return Err(SpecError::HostTaken { host: host.clone(), owner: other.name.clone() });
         }
-        let mut claims = published(spec).into_iter().chain(published(other));
+        let claims = published(spec).into_iter().chain(published(other));
+        let mut claims = claims.filter(|number| !spec.may_share_port(other, *number));
         if let Some(number) = claims.find(|number| takes(spec, *number) && takes(other, *number)) {
             return Err(SpecError::PortTaken { number, owner: other.name.clone() });
         }

@@ -159,6 +159,7 @@ impl AgentLoad {
             connections: kind.has_connections().then_some(self.connections),
             tokens_per_s: speed.map(narrow),
             tools,
+            is_partial: false,
         };
         (traffic != AgentTraffic::default()).then_some(traffic)
     }

@@ -45,6 +45,8 @@ pub(super) struct AudienceListener {
     pub(super) audience: Audience,
 }
 
+/// Response to a client with a public address that asks for a stack.
+const PUBLIC_CLIENT_TEXT: &str = "From a public address, use the port that this stack publishes, on the computer that runs it.\n";
 /// Idle time after which TCP keepalive probes check that a client is still connected.
 const KEEPALIVE_TIME: Duration = Duration::from_mins(1);
 
@@ -108,6 +110,11 @@ impl Gateway {
             (Audience::Lan(table), _) => lan_agent(host, &table.addresses.borrow()),
         };
         let source = audience.source();
+        if let (Audience::Lan(table), Some(agent), Some(peer)) = (audience, &agent, client.peer)
+            && table.would_disguise(peer.ip(), agent)
+        {
+            return (StatusCode::FORBIDDEN, PUBLIC_CLIENT_TEXT).into_response();
+        }
         match agent.filter(|_| source != ClientSource::Lan || !has_model_key(&request)) {
             Some(agent) => self.serve(&agent, request, client).await,
             None if is_model_request(&request) => {

@@ -4,7 +4,7 @@ use std::net::IpAddr;
 
 use covey_core::outbox::Entrance;
 use covey_state::settings::Subnets;
-use covey_types::network::NetworkId;
+use covey_types::{Name, network::NetworkId};
 use tokio::sync::watch;
 
 use crate::settings::NodeSettings;
@@ -47,6 +47,13 @@ impl EntranceTable {
         self.with_networks(|networks| {
             is_on_link && networks.is_home(local_ip) || networks.allows(local_ip, peer)
         })
+    }
+
+    /// Returns `true` if the gateway would pass an outsider off as a local client. A stack sees all
+    /// clients of the gateway at a private address, which its own rules may trust.
+    pub(super) fn would_disguise(&self, peer: IpAddr, agent: &Name) -> bool {
+        self.addresses.borrow().stacks.contains(agent)
+            && !is_private(peer, &self.settings.values().allowed_subnets)
     }
 
     /// Returns the addresses of this machine at which devices may be admitted.
@@ -95,6 +102,18 @@ impl TrustedProxies {
     }
 }
 
+/// Returns `true` for an address that no client on the internet has. VPNs and providers share the
+/// range of RFC 6598, so it counts only if the allowed subnets do not reach beyond it.
+fn is_private(peer: IpAddr, allowed: &Subnets) -> bool {
+    const BELOW_SHARED_RANGE: [u8; 4] = [100, 63, 255, 255];
+
+    let IpAddr::V4(ip) = peer.to_canonical() else { return peer.is_loopback() };
+    if matches!(ip.octets(), [100, 64..128, ..]) {
+        return !allowed.contains(BELOW_SHARED_RANGE.into());
+    }
+    ip.is_private() || ip.is_loopback() || ip.is_link_local()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -126,6 +145,16 @@ mod tests {
         assert!(!allows(1, LOCAL_IP, [10, 9, 0, 2]));
         assert!(!allows(1, [172, 16, 0, 1], [10, 8, 0, 2]), "at another interface");
         assert!(!allows(2, [10, 8, 0, 1], [10, 8, 0, 2]), "in a foreign network");
+    }
+
+    #[test]
+    fn allowing_everybody_makes_no_outsider_private() {
+        let check = |peer: [u8; 4], allowed: &str| is_private(peer.into(), &allowed.parse().unwrap());
+
+        assert!(check([10, 8, 0, 2], "0.0.0.0/0"));
+        assert!(check([100, 70, 0, 2], "100.64.0.0/10"));
+        assert!(!check([100, 70, 0, 2], "0.0.0.0/0"));
+        assert!(!check([203, 0, 113, 7], "0.0.0.0/0"));
     }
 
     fn network(router: u8) -> NetworkId {

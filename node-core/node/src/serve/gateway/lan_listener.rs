@@ -108,6 +108,7 @@ impl Listener for LanListener {
                 Ok(Ok((client, peer))) => {
                     if let Ok(local_addr) = client.local_addr()
                         && self.gateway.entrance.admits(local_addr.ip(), peer.ip())
+                        && !self.gateway.entrance.would_disguise(peer.ip(), &self.agent)
                         && set_options(&client).is_ok()
                     {
                         return (client, peer);

@@ -106,7 +106,7 @@ impl TcpListeners {
                 let gateway = self.gateway.clone();
                 let clients = self.clients;
                 let target = agent.clone();
-                let listen = move || gateway.clone().listen(clients, number, target.clone());
+                let listen = move || gateway.clone().listen_unless_needed(clients, number, target.clone());
                 let task = Task::spawn(self.gateway.supervisor.supervise("TCP listener", listen));
                 entry.insert((agent, task));
             }
@@ -116,7 +116,7 @@ impl TcpListeners {
 
 impl Gateway {
     /// Accepts connections to the port `number` of an agent, until the task is aborted.
-    async fn listen(self, clients: PortClients, number: u16, agent: Name) {
+    pub(super) async fn listen(self, clients: PortClients, number: u16, agent: Name) {
         match clients {
             PortClients::Programs => {
                 let listener = self.blocked_ports.bind(number, &agent).await;
