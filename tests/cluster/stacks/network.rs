@@ -1,0 +1,120 @@
+//! Names, networks and ports of stacks.
+
+mod like_compose;
+mod traefik;
+
+use std::process::Command;
+
+use covey_cluster::{
+    Computer, EngineKind, Household, Image, Lan, api::ProblemKind, await_eq, await_ok, await_state,
+};
+
+/// Second address of the household's device, as a client on the internet has it (RFC 5737).
+const OUTSIDER: &str = "203.0.113.7";
+
+/// Commands that make the test image respond at `/cgi-bin/client` with the address of its client.
+const SHOW_CLIENT: &str = r"
+printf '#!/bin/sh\necho Content-Type: text/plain; echo; echo $REMOTE_ADDR' > /www/cgi-bin/client
+chmod +x /www/cgi-bin/client";
+
+#[test]
+fn engine_has_the_ports_of_its_stack_and_the_gateway_yields_to_containers() {
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
+    home.registry.publish_version("web:1", Image::Busybox, "wiki", SHOW_CLIENT);
+    home.registry.publish_version("other:1", Image::Busybox, "other", "");
+    let attic = home.pair_second(&desk);
+    add_outsider(&home);
+    let device = Lan::address(Household::DEVICE).to_string();
+    let sees_client = |computer: &Computer, port: u16, client: &str| {
+        let request = || curl(&home, client, &[&url(computer, port, "/cgi-bin/client")]);
+        await_state("the stack sees its client", request, |(_, page)| page.contains(client));
+    };
+
+    let other = format!("{}/other:1", home.registry.address());
+    attic.engine.run(&["create", "--name", "other", "--publish", "8081:80", &other]);
+    let text = "services: { web: { image: 'REGISTRY/web:1', ports: ['8080:80', '8081:80', '80:80'] } }";
+    desk.node.cli_ok(&["setting", "set", "gateway.allow=0.0.0.0/0"]);
+    desk.node.cli_ok(&["apply", &home.write("wiki/compose.yaml", text), "--yes"]);
+
+    desk.node.await_running_on("wiki", &desk.node);
+    sees_client(&desk, 80, &device);
+    sees_client(&desk, 8_080, OUTSIDER);
+
+    // The gateway serves the home network, and gives no outsider a private address.
+    attic.site(8_080).await_page("/", "wiki");
+    attic.site(4_703).await_page("/", "wiki");
+    assert_eq!(curl(&home, OUTSIDER, &[&url(&attic, 8_080, "/")]).0, 0);
+    assert_eq!(curl(&home, OUTSIDER, &[&url(&attic, 4_703, "/")]).0, 403);
+
+    // A stopped container has kept its port.
+    attic.engine.run(&["start", "other"]);
+    attic.site(8_081).await_page("/", "other");
+    attic.engine.run(&["rm", "--force", "other"]);
+
+    desk.node.await_cli(&["move", "wiki", "attic"]);
+    sees_client(&attic, 8_080, &device);
+    sees_client(&attic, 80, &device);
+    desk.site(8_081).await_page("/", "wiki");
+    for computer in [&desk, &attic] {
+        computer.node.await_no_problem(ProblemKind::PortBlocked);
+    }
+
+    // A new container takes a port back from the gateway.
+    desk.engine.run(&["create", "--name", "other", "--publish", "8081:80", &other]);
+    await_ok("the port is free", || desk.engine.try_run(&["start", "other"]));
+    desk.site(8_081).await_page("/", "other");
+}
+
+#[test]
+fn stacks_that_share_a_network_or_a_container_stay_together() {
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
+    home.registry.publish("web:1", Image::Busybox);
+    let vpn = "services: { vpn: { image: 'REGISTRY/web:1', container_name: tunnel } }";
+    let client = "
+services:
+  inside: { image: 'REGISTRY/web:1', command: sleep 1000, init: true, network_mode: 'container:tunnel' }
+  beside: { image: 'REGISTRY/web:1', networks: [vpn_default] }
+networks: { vpn_default: { external: true } }";
+    let reach_vpn = || {
+        for (container, host) in [("client-inside-1", "127.0.0.1"), ("client-beside-1", "vpn")] {
+            let request = || desk.engine.try_run(&["exec", container, "wget", "-qO-", host]).ok();
+            await_eq("the other stack answers", request, Some("1".to_owned()));
+        }
+    };
+
+    desk.node.cli_ok(&["apply", &home.write("vpn/compose.yaml", vpn), "--yes"]);
+    desk.node.cli_ok(&["apply", &home.write("client/compose.yaml", client), "--yes"]);
+    reach_vpn();
+    desk.node.cli_ok(&["restart", "vpn"]);
+    reach_vpn();
+
+    let _attic = home.pair_second(&desk);
+    let refusal = format!("{:?}", desk.node.cli(&["move", "vpn", "attic"]));
+    assert!(refusal.contains("client uses the network vpn_default"), "{refusal}");
+}
+
+/// Gives the device the address [`OUTSIDER`], as if the router forwarded ports to the computers.
+fn add_outsider(home: &Household) {
+    let device = Lan::address(Household::DEVICE);
+    home.lan.configure_interfaces(Household::DEVICE, &format!("addr add {OUTSIDER}/32 dev lo\n"));
+    for host in [1, 2] {
+        home.lan.configure_interfaces(host, &format!("route add {OUTSIDER} via {device}\n"));
+    }
+}
+
+fn url(computer: &Computer, port: u16, path: &str) -> String {
+    let scheme = if port == 443 { "https" } else { "http" };
+    format!("{scheme}://{}:{port}{path}", Lan::address(computer.node.host()))
+}
+
+/// Sends a request from an address of the device. Returns the status, or 0, and the page.
+fn curl(home: &Household, client: &str, arguments: &[&str]) -> (u16, String) {
+    let mut command = Command::new("curl");
+    command.args(["--silent", "--insecure", "--noproxy", "*", "--max-time", "20"]);
+    command.args(["--interface", client, "--write-out", "\n%{http_code}"]).args(arguments);
+
+    let output = home.lan.inside(Household::DEVICE, || command.output()).unwrap();
+    let output = String::from_utf8_lossy(&output.stdout);
+    let (page, status) = output.rsplit_once('\n').unwrap();
+    (status.parse().unwrap(), page.to_owned())
+}
