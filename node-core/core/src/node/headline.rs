@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use covey_types::Name;
+use covey_types::{Name, agent::Runtime};
 
 use crate::{
     data::Protection,
@@ -67,6 +67,12 @@ impl Node {
         }
     }
 
+    /// Returns `true` if two present members have a current snapshot of an agent.
+    #[must_use]
+    pub fn has_second_copy(&self, name: &Name) -> bool {
+        Protection::of(&Lineage::of(name, self.local_view())) == Some(Protection::Copied)
+    }
+
     /// Returns the protection of an agent's data folder; `None` if there is nothing to protect.
     fn protection(&self, agent: &AgentView) -> Option<Protection> {
         self.spec(&agent.id)?.data.as_ref()?;
@@ -110,9 +116,17 @@ fn unconfirmed_sentence(problems: &[ProblemView]) -> Option<String> {
 /// Names the places that have no snapshots, and their agents; `None` if there are none.
 fn unprotected_sentence(agents: &[AgentView]) -> Option<String> {
     let (mut names, mut places) = (BTreeSet::new(), BTreeSet::new());
-    for agent in agents.iter().filter(|agent| !agent.unprotected.is_empty()) {
-        names.insert(agent.replica_of.as_ref().unwrap_or(&agent.id).as_str());
-        places.extend(agent.unprotected.iter().map(ToString::to_string));
+    for agent in agents {
+        // A photo library is data to its owner, also if a stack only reads it.
+        let mut unprotected = agent.unprotected.clone();
+        if let Runtime::Project(project) = &agent.runtime {
+            unprotected.extend(project.places_without_snapshots(|mount| mount.is_read_only));
+        }
+
+        for place in unprotected {
+            names.insert(agent.replica_of.as_ref().unwrap_or(&agent.id).as_str());
+            places.insert(place.to_string());
+        }
     }
     if names.is_empty() {
         return None;

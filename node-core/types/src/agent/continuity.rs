@@ -50,6 +50,18 @@ pub enum ContinuityError {
          the mount on purpose, keep `{volume}:{path}` beside it; a later update may remove that"
     )]
     Path { service: String, volume: String, path: String },
+    /// The edit adds, drops or reclassifies a mount while the data is away: move the stack home.
+    #[error(
+        "{mount} belongs to {computer}, but the newest data of {name} is on another computer: first \
+         run `covey move {name} {computer}`, and then repeat this change"
+    )]
+    Away { name: Name, mount: String, computer: String },
+    /// The edit changes the home computer, or reclassifies a mount without one: use a plan.
+    #[error(
+        "{name} would not find the files of its mounts: leave `home` and `mounts` as they are, and \
+         change a class with `covey data mounts`"
+    )]
+    Home { name: Name },
 }
 
 /// Volume or folder in a container.
@@ -58,7 +70,7 @@ struct VolumeUse<'a> {
     service: &'a str,
     source: &'a str,
     path: &'a str,
-    is_in_data_folder: bool,
+    is_own_volume: bool,
     is_writable: bool,
 }
 
@@ -79,6 +91,9 @@ impl AgentSpec {
     pub fn check_continuity(&self, previous: &Self) -> Result<(), ContinuityError> {
         if let (Runtime::Project(old), Runtime::Project(new)) = (&previous.runtime, &self.runtime) {
             check_volumes(old, new)?;
+            if !keeps_home(old, new) {
+                return Err(ContinuityError::Home { name: self.name.clone() });
+            }
         }
 
         let name = self.name.clone();
@@ -104,6 +119,15 @@ impl AgentSpec {
     }
 }
 
+/// Returns `true` if the paths of both versions refer to one computer, or to none that matters.
+fn keeps_home(old: &Project, new: &Project) -> bool {
+    match (old.home_of_mounts(), new.home_of_mounts()) {
+        (Some(old), Some(new)) => old == new,
+        (None, None) => new.source_needing_home(old).is_none(),
+        (Some(_), None) | (None, Some(_)) => true,
+    }
+}
+
 /// Checks that each service, also under a new name, keeps the volumes to which it wrote. The
 /// volumes of a removed service stay in the data folder.
 fn check_volumes(old: &Project, new: &Project) -> Result<(), ContinuityError> {
@@ -117,7 +141,7 @@ fn check_volumes(old: &Project, new: &Project) -> Result<(), ContinuityError> {
         };
         let (kept, others): (Vec<VolumeUse<'_>>, Vec<_>) =
             new_uses.iter().filter(is_same_service).partition(|after| {
-                (after.source, after.is_in_data_folder) == (before.source, before.is_in_data_folder)
+                (after.source, after.is_own_volume) == (before.source, before.is_own_volume)
             });
         if kept.iter().any(|after| after.path == before.path || !after.is_writable) {
             continue;
@@ -125,9 +149,9 @@ fn check_volumes(old: &Project, new: &Project) -> Result<(), ContinuityError> {
 
         // People move the folders of a computer themselves, and then change the path.
         let is_replaced = others.iter().any(|after| {
-            after.path == before.path && (before.is_in_data_folder || after.is_in_data_folder)
+            after.path == before.path && (before.is_own_volume || after.is_own_volume)
         });
-        let is_dropped = has_service && before.is_in_data_folder && kept.is_empty();
+        let is_dropped = has_service && before.is_own_volume && kept.is_empty();
         let is_moved = !kept.is_empty() && kept.iter().all(|after| !old_uses.contains(after));
 
         let [service, volume, path] =
@@ -160,7 +184,7 @@ fn volume_uses(project: &Project) -> Vec<VolumeUse<'_>> {
                 service: name,
                 source,
                 path: path.trim_end_matches('/'),
-                is_in_data_folder: project.is_data_volume(source),
+                is_own_volume: !source.starts_with('/') && !project.external_volumes.contains(source),
                 is_writable: options.split(',').all(|option| option != "ro"),
             });
         }

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::agent::{
-    AgentSpec, DataSnapshot, Mount, PlacementStrategy, Project, Runtime, runtime::is_absolute_path,
+    AgentSpec, DataSnapshot, Mount, MountClass, PlacementStrategy, Project, Runtime, SystemPath, runtime::is_absolute_path,
 };
 
 /// Place to which an agent may write, and that no snapshot, export, rollback or move includes.
@@ -49,7 +49,11 @@ impl AgentSpec {
     #[must_use]
     pub fn unprotected_places(&self) -> Vec<UnprotectedPlace> {
         let patterns = self.data.iter().flat_map(|data| &data.exclude);
-        let mut places = self.local_places();
+        let mut places = if let Runtime::Project(project) = &self.runtime {
+            project.places_without_snapshots(|mount| !mount.is_read_only)
+        } else {
+            self.local_places()
+        };
         places.extend(patterns.cloned().map(UnprotectedPlace::Excluded));
         places.sort();
         places
@@ -66,7 +70,8 @@ impl AgentSpec {
         places
     }
 
-    /// Returns the unprotected places that belong to the computer: its paths and external volumes.
+    /// Returns the paths and engine volumes of the computer to which the agent writes, also those
+    /// with snapshots.
     #[must_use]
     pub fn local_places(&self) -> Vec<UnprotectedPlace> {
         let places: BTreeSet<UnprotectedPlace> = match &self.runtime {
@@ -88,7 +93,16 @@ impl AgentSpec {
     /// has other files on another one.
     #[must_use]
     pub fn pinning_places(&self) -> Vec<UnprotectedPlace> {
-        if self.placement.shared_folders { Vec::new() } else { self.local_places() }
+        if self.placement.shared_folders {
+            return Vec::new();
+        }
+        let Runtime::Project(project) = &self.runtime else { return self.local_places() };
+
+        project.places_without_snapshots(|mount| {
+            let is_classified = project.mounts.contains_key(mount.source);
+            project.mount_class(mount.source) == MountClass::StaysHere
+                && (is_classified || !mount.is_read_only)
+        })
     }
 
     /// Returns `true` if the agent runs only on its chosen computer.
@@ -102,38 +116,42 @@ impl Project {
     /// Returns the place of the computer to which a service may write data through `mount`.
     #[must_use]
     pub fn local_place(&self, mount: Mount<'_>) -> Option<UnprotectedPlace> {
-        if mount.is_read_only {
-            return None;
+        let is_outside = match self.mount_class(mount.source) {
+            MountClass::Data => {
+                mount.source.starts_with('/') || self.external_volumes.contains(mount.source)
+            }
+            MountClass::NetworkShare | MountClass::StaysHere => true,
+            MountClass::System => false,
+        };
+        (is_outside && !mount.is_read_only).then(|| self.place(mount.source))
+    }
+
+    /// Returns the network shares and the mounts that stay here, of those that `select` picks, sorted.
+    pub fn places_without_snapshots(
+        &self,
+        select: impl Fn(&Mount<'_>) -> bool,
+    ) -> Vec<UnprotectedPlace> {
+        let mounts = self.service_mounts().filter(select).filter(|mount| {
+            matches!(self.mount_class(mount.source), MountClass::NetworkShare | MountClass::StaysHere)
+        });
+        let places: BTreeSet<_> = mounts.map(|mount| self.place(mount.source)).collect();
+        places.into_iter().collect()
+    }
+
+    fn place(&self, source: &str) -> UnprotectedPlace {
+        if source.starts_with('/') {
+            UnprotectedPlace::Path(source.to_owned())
+        } else {
+            UnprotectedPlace::Volume(self.engine_source(source).to_owned())
         }
-        if self.external_volumes.contains(mount.source) {
-            return Some(UnprotectedPlace::Volume(mount.source.to_owned()));
-        }
-        may_hold_data(mount.source).then(|| UnprotectedPlace::Path(mount.source.to_owned()))
     }
 }
 
 /// Returns `true` for an absolute path, unless it is a socket or belongs to the running system.
 #[must_use]
 pub fn may_hold_data(path: &str) -> bool {
-    const SYSTEM_PATHS: [&str; 9] = [
-        "/dev",
-        "/etc/localtime",
-        "/etc/machine-id",
-        "/etc/timezone",
-        "/lib/modules",
-        "/proc",
-        "/run",
-        "/sys",
-        "/var/run",
-    ];
-    /// Folders within those that hold ordinary files. Desktops mount USB disks in `/run/media`.
-    const EXCEPTIONS: [&str; 2] = ["/dev/shm", "/run/media"];
-
-    let is_within = |parent: &&str| {
-        path.strip_prefix(*parent).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-    };
-    let is_system = SYSTEM_PATHS.iter().any(is_within) && !EXCEPTIONS.iter().any(is_within);
-    is_absolute_path(path) && !is_system && !path.ends_with(".sock")
+    // A program may well keep its files in a temporary folder.
+    is_absolute_path(path) && (SystemPath::of(path).is_none() || matches!(path, "/dev/shm" | "/tmp"))
 }
 
 #[cfg(test)]

@@ -1,19 +1,20 @@
 //! Choice of the computer for an agent that writes to files of that computer.
 
 use covey_types::{
-    agent::{AgentSpec, UnprotectedPlace},
+    agent::{AgentSpec, ContinuityError, SpecError, UnprotectedPlace},
     ids::NodeId,
 };
 
 use super::NamedTarget;
 use crate::{
     outbox::CommandError,
-    supervision::{LocalView, Supervision},
+    supervision::{Lineage, LocalView, Supervision, name_of},
 };
 
 impl Supervision {
     /// Returns the pin for a submitted specification. Without a `requested` one, an agent with
     /// [pinning places](AgentSpec::pinning_places) stays where it is, or starts on the node of `actor`.
+    /// A stack that takes files from its home computer starts there.
     ///
     /// # Errors
     ///
@@ -27,6 +28,10 @@ impl Supervision {
         previous: Option<&NamedTarget>,
         view: LocalView<'_>,
     ) -> Result<Option<NodeId>, CommandError> {
+        let home = spec.needed_home(previous.map(|previous| &*previous.spec));
+        let home = home.map(|(node, _)| node).filter(|node| view.roster.role(*node).is_some());
+        let requested = if previous.is_some() { home.or(requested) } else { requested.or(home) };
+
         let is_bound = !spec.pinning_places().is_empty();
         let Some(previous) = previous else { return Ok(requested.or(is_bound.then_some(actor))) };
 
@@ -50,4 +55,19 @@ impl Supervision {
         let holder = previous.spec.instances().find_map(|name| Some(self.holder(&name, view)?.0));
         Ok(holder.or(previous.intent.pin).or(Some(actor)))
     }
+}
+
+/// Refuses an edit that concerns the files of the home computer, while the data is elsewhere.
+pub(super) fn check_at_home(
+    spec: &AgentSpec,
+    previous: &AgentSpec,
+    view: LocalView<'_>,
+) -> Result<(), SpecError> {
+    let Some((home, mount)) = spec.needed_home(Some(previous)) else { return Ok(()) };
+    if Lineage::of(&spec.name, view).holder().is_none_or(|holder| holder.node == home) {
+        return Ok(());
+    }
+
+    let computer = name_of(view.gossip, home).map_or_else(|| home.short(), str::to_owned);
+    Err(ContinuityError::Away { name: spec.name.clone(), mount, computer }.into())
 }

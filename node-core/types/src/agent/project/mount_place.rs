@@ -1,0 +1,195 @@
+//! Consequences of the classes of mounts: for placement, for edits, and in words.
+
+use std::{collections::BTreeMap, fmt};
+
+use super::{MountClass, MountReason, MountRecord, Project, SystemPath};
+use crate::{
+    agent::{AgentSpec, Requirement, Runtime},
+    ids::NodeId,
+};
+
+impl AgentSpec {
+    /// Returns the home computer and a source for which the agent must start there: for the first
+    /// time, or after an edit from `previous`. See [`Project::source_needing_home`].
+    #[must_use]
+    pub fn needed_home(&self, previous: Option<&Self>) -> Option<(NodeId, String)> {
+        let Runtime::Project(new) = &self.runtime else { return None };
+        let empty = Project::default();
+        let old = match previous.map(|spec| &spec.runtime) {
+            Some(Runtime::Project(old)) => old,
+            Some(_) | None => &empty,
+        };
+        Some((old.home_of_mounts().or(new.home_of_mounts())?, new.source_needing_home(old)?.to_owned()))
+    }
+}
+
+impl Project {
+    /// Returns the home computer, if a mount has its files on a disk there. Only then is it fixed.
+    #[must_use]
+    pub fn home_of_mounts(&self) -> Option<NodeId> {
+        self.home.filter(|_| self.mounts.keys().any(|source| self.is_on_home_disk(source)))
+    }
+
+    /// Takes the home and the classes of `previous`, where no plan has decided otherwise.
+    pub fn inherit_mounts(&mut self, previous: &Self) {
+        self.home = previous.home_of_mounts().or(self.home).or(previous.home);
+
+        for (source, stored) in &previous.mounts {
+            let is_mounted = self.service_mounts().any(|mount| mount.source == source);
+            let stated = self.mounts.get(source);
+            if is_mounted && stated.is_none_or(|record| record.reason == MountReason::Unexamined) {
+                let record = stored.with_share_of(stated);
+                self.mounts.insert(source.clone(), record);
+            }
+        }
+    }
+
+    /// Returns a source whose files an edit from `previous` takes from the home computer, or leaves
+    /// there. Such an edit is safe only while that computer has the newest data.
+    #[must_use]
+    pub fn source_needing_home<'a>(&'a self, previous: &'a Self) -> Option<&'a str> {
+        let (old, new) = (previous.mount_sources(), self.mount_sources());
+        let needs_home = |source: &&str| match (old.contains(source), new.contains(source)) {
+            (true, true) => previous.data_path(source) != self.data_path(source),
+            (true, false) => previous.is_on_home_disk(source) && previous.writes_to(source),
+            (false, _) => self.is_on_home_disk(source),
+        };
+        old.union(&new).copied().find(needs_home)
+    }
+
+    /// Returns `true` if a plan has found the files of a source on a local disk.
+    fn is_on_home_disk(&self, source: &str) -> bool {
+        self.mounts.get(source).is_some_and(|record| {
+            matches!(record.class, MountClass::Data | MountClass::StaysHere)
+                && record.reason != MountReason::Unexamined
+                && record.share.is_none()
+        })
+    }
+
+    /// Returns the disks and shares that must be mounted for the mounts without snapshots.
+    #[must_use]
+    pub fn mount_requirements(&self) -> Vec<Requirement> {
+        let requirement = |source: &str| {
+            let record = self.mounts.get(source)?;
+            if matches!(record.class, MountClass::Data | MountClass::System) {
+                return None;
+            }
+
+            let (source, address) = (self.engine_source(source).to_owned(), record.share.clone());
+            match address {
+                Some(address) if source.starts_with('/') => {
+                    Some(Requirement::Share { path: source, address })
+                }
+                Some(address) => {
+                    let is_created = record.driver_options.is_some();
+                    Some(Requirement::ShareVolume { name: source, address, is_created })
+                }
+                None => {
+                    let only_on = self.home.filter(|_| record.class == MountClass::StaysHere);
+                    Some(Requirement::Disk { point: record.disk.clone()?, only_on })
+                }
+            }
+        };
+        self.mount_sources().into_iter().filter_map(requirement).collect()
+    }
+
+    /// Returns the reason for the class of a source, as a phrase for people.
+    #[must_use]
+    pub fn mount_reason(&self, source: &str) -> String {
+        let record = self.mounts.get(source).cloned().unwrap_or_default();
+        let class = self.mount_class(source);
+        if class == MountClass::System {
+            return system_reason(source).to_owned();
+        }
+        if let Some(share) = &record.share {
+            let consequence = match (class, self.writes_to(source)) {
+                (MountClass::NetworkShare, false) => "the stack runs on any computer that has it",
+                (MountClass::NetworkShare, true) => {
+                    "you allowed failover, so two computers may write there if the network splits"
+                }
+                (_, true) => {
+                    "failover is off, because two computers could write there if the network splits"
+                }
+                (_, false) => "failover is off",
+            };
+            return format!("on the network share {share}; {consequence}");
+        }
+
+        let (root, _) = self.data_root_of(source);
+        match record.reason {
+            _ if root != source => format!("part of {root}"),
+            MountReason::Unexamined if class == MountClass::Data => "a volume of this stack".into(),
+            MountReason::Own if !self.writes_to(source) => "read-only, so a copy travels".into(),
+            reason => reason.to_string(),
+        }
+    }
+}
+
+impl MountRecord {
+    /// Returns the classes that a person can ask for. A plan checks whether the files permit them.
+    #[must_use]
+    pub fn class_choices(&self) -> Vec<MountClass> {
+        let is_remote = self.share.is_some() || matches!(self.reason, MountReason::Driver(_));
+        match self.class {
+            MountClass::System => vec![MountClass::System],
+            MountClass::Data | MountClass::StaysHere if !is_remote => {
+                vec![MountClass::Data, MountClass::StaysHere]
+            }
+            MountClass::Data | MountClass::NetworkShare | MountClass::StaysHere => {
+                vec![MountClass::NetworkShare, MountClass::StaysHere]
+            }
+        }
+    }
+
+    /// Returns this record with the share that a compose file states in `driver_opts`, if any.
+    #[must_use]
+    pub fn with_share_of(&self, stated: Option<&Self>) -> Self {
+        let stated = stated.filter(|stated| stated.share.is_some() && self.share.is_some());
+        let Self { share, driver_options, .. } = stated.unwrap_or(self).clone();
+        Self { share, driver_options, ..self.clone() }
+    }
+
+    /// Returns the address of the NFS or SMB share in the `driver_opts` of a volume.
+    #[must_use]
+    pub fn share_in(options: &BTreeMap<String, String>) -> Option<String> {
+        let kind = options.get("type")?.as_str();
+        let device = options.get("device")?.trim_end_matches('/');
+        let mut settings = options.get("o").into_iter().flat_map(|text| text.split(','));
+        // A bind mount ignores the type.
+        if settings.clone().any(|setting| setting.ends_with("bind")) {
+            return None;
+        }
+
+        let server = settings.find_map(|setting| setting.trim().strip_prefix("addr="));
+        let server = server.filter(|_| device.starts_with(':')).unwrap_or_default();
+        matches!(kind, "nfs" | "nfs4" | "cifs" | "smb3").then(|| format!("{server}{device}"))
+    }
+}
+
+impl fmt::Display for MountReason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Unexamined => f.write_str("not checked on the computer that has the files"),
+            Self::Chosen => f.write_str("your choice"),
+            Self::Own => f.write_str("this stack's own files"),
+            Self::Share => f.write_str("on a network share"),
+            Self::TooLarge => f.write_str("too large for the space that snapshots have here"),
+            Self::TooManyFiles => f.write_str("too many files to count"),
+            Self::UsedBy(names) => write!(f, "also used by {}", names.join(", ")),
+            Self::HomeFolder => f.write_str("a home folder"),
+            Self::WholeDisk => f.write_str("a whole disk"),
+            Self::OtherDisk(point) => write!(f, "another disk is mounted inside it, at {point}"),
+            Self::CoveyFolder => f.write_str("overlaps Covey's own folder"),
+            Self::Driver(name) => write!(f, "stored by {name}, not in an ordinary folder"),
+            Self::System => f.write_str("part of the system"),
+        }
+    }
+}
+
+fn system_reason(source: &str) -> &'static str {
+    match SystemPath::of(source) {
+        Some(SystemPath::Common) => "each computer has its own",
+        Some(SystemPath::Engine) => "controls Docker: root access to this computer, even with :ro",
+        Some(SystemPath::Computer) | None => "the stack watches or controls this computer",
+    }
+}
