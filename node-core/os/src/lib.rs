@@ -7,6 +7,7 @@ pub mod descriptors;
 pub mod entropy;
 pub mod folder;
 pub mod mount;
+pub mod mount_table;
 pub mod sockets;
 pub mod task;
 pub mod timer;

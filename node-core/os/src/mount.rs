@@ -6,6 +6,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use crate::mount_table::unescape;
+
 /// Verifies that nothing is mounted at `dir` or below it. A missing folder and a link pass.
 ///
 /// # Errors
@@ -39,12 +41,6 @@ fn find(dir: &Path) -> io::Result<Option<PathBuf>> {
 
 /// Searches a table in the format of fstab(5).
 fn find_in_table(dir: &Path, table: &str) -> Option<PathBuf> {
-    const ESCAPES: [(&str, &str); 4] =
-        [(r"\040", " "), (r"\011", "\t"), (r"\012", "\n"), (r"\134", r"\")];
-
-    let unescape = |field: &str| {
-        ESCAPES.iter().fold(field.to_owned(), |text, (escape, plain)| text.replace(escape, plain))
-    };
     let dir = dir.to_string_lossy();
     let fields = table.lines().filter_map(|line| line.split(' ').nth(1));
     fields.map(unescape).map(PathBuf::from).find(|point| point.starts_with(&*dir))

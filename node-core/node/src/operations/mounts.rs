@@ -1,11 +1,15 @@
-//! Refusal of edits after which a service would find a mount empty.
+//! Mounts of stacks: their classes, and the refusal of edits after which one would be empty.
+
+mod classes;
+mod facts;
 
 use covey_core::Node;
 use covey_types::agent::AgentSpec;
 
+pub(crate) use self::classes::classify;
 use crate::{
     NodeHandle,
-    work::{images::running_instance, mounts::MountsQuery},
+    work::mounts::MountsQuery,
 };
 
 /// Describes a mounted folder whose files a service would no longer find after an edit to `spec`,
@@ -17,7 +21,7 @@ pub(crate) async fn abandoned_folder(handle: &NodeHandle, spec: &AgentSpec) -> O
     let name = spec.name.clone();
     let read = move |node: &Node| {
         let present = node.spec(&name)?;
-        let host = running_instance(node, present).map(|(_, host)| host);
+        let host = node.running_instance(present).map(|(_, host)| host);
         Some((MountsQuery::new(present)?, host.or_else(|| node.preferred_node(&name))))
     };
     let (present, home) = handle.read(read).await.ok()??;

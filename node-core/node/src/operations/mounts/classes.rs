@@ -1,0 +1,110 @@
+//! Classes for the mounts of a plan.
+
+use covey_import::{ClusterContents, ComputerFacts, ExistingAgent, ImportPlan, ImportedAgent};
+use covey_types::{
+    Name,
+    agent::{AgentSpec, MountClass, Project, Runtime, SystemPath},
+};
+
+use super::facts;
+use crate::{
+    NodeHandle,
+    operations::apply::{PlanError, contents},
+};
+
+/// Gives the mounts of each stack in a plan their classes. Changes nothing but the plan.
+pub(crate) async fn classify(node: &NodeHandle, plan: &mut ImportPlan) -> Result<(), PlanError> {
+    let contents = contents::read(node, Vec::new()).await?;
+    let here = node.view_now().await?.status.name.clone();
+    Box::pin(crate::operations::stacks::examine(plan, &contents, &here)).await;
+
+    for agent in &mut plan.agents {
+        let project = project_of(&agent.spec).filter(|_| agent.has_mount_classes());
+        let Some(project) = project else { continue };
+
+        let old = contents.agent(&agent.spec.name);
+        let stored = old.and_then(|old| project_of(&old.spec));
+        let computer = agent.on.as_ref().or_else(|| old?.on.as_ref());
+        let is_home = match stored.and_then(Project::home_of_mounts) {
+            Some(home) => home == node.id(),
+            None => computer.is_none_or(|name| *name == here),
+        };
+
+        let facts = if is_home {
+            let stacks = other_stacks(node, &contents, &agent.spec.name, &here);
+            Box::pin(gather(node, agent, project, stored, &stacks)).await
+        } else {
+            ComputerFacts::default()
+        };
+        agent.classify_mounts(stored, &facts);
+
+        // A folder that a stack has used before is missing only if its disk is.
+        let known = stored.map(Project::mount_sources).unwrap_or_default();
+        for source in agent.mounts.iter().map(|mount| mount.source.as_str()) {
+            if !is_home || known.contains(source) {
+                plan.notes.remove_folder(source);
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Gathers the facts about the sources that are new, or for which a person has chosen a class.
+async fn gather(
+    node: &NodeHandle,
+    agent: &ImportedAgent,
+    project: &Project,
+    stored: Option<&Project>,
+    stacks: &[(Name, Project)],
+) -> ComputerFacts {
+    let mut project = project.clone();
+    if let Some(stored) = stored {
+        project.inherit_mounts(stored);
+    }
+    let grants = node.parts.host.grants(&agent.spec.name);
+
+    let mut sources = Vec::new();
+    for source in project.mount_sources() {
+        let is_open = match stored.filter(|stored| stored.mount_sources().contains(source)) {
+            None => true,
+            // Without a grant the data is in the node's folder, and not in the place of that name.
+            Some(stored) => {
+                let path = stored.data_path(stored.data_root_of(source).0);
+                let is_in_place = path.is_none_or(|path| grants.iter().any(|it| it.data_path == path));
+                let stays_data = |class: &MountClass| [*class, stored.mount_class(source)] == [MountClass::Data; 2];
+                is_in_place && agent.mount_choices.get(source).is_some_and(|it| !stays_data(it))
+            }
+        };
+        if is_open && SystemPath::of(source).is_none() {
+            sources.push(source.to_owned());
+        }
+    }
+
+    let mut computer = facts::gather(node, &project, sources, stacks).await;
+    for (source, facts) in &mut computer.mounts {
+        if agent.mount_choices.get(source) == Some(&MountClass::Data) {
+            facts::measure(node, facts).await;
+        }
+    }
+    computer
+}
+
+/// Returns the stacks other than `name` whose paths may refer to this computer, which is `here`.
+fn other_stacks(
+    node: &NodeHandle,
+    contents: &ClusterContents,
+    name: &Name,
+    here: &str,
+) -> Vec<(Name, Project)> {
+    let stack = |ExistingAgent { spec, on, .. }: &ExistingAgent| {
+        let project = project_of(spec).filter(|_| spec.name != *name)?;
+        let may_run_here = on.as_ref().is_none_or(|computer| computer == here);
+        let is_here = project.home_of_mounts().map_or(may_run_here, |home| home == node.id());
+        is_here.then(|| (spec.name.clone(), project.clone()))
+    };
+    contents.agents.iter().filter_map(stack).collect()
+}
+
+fn project_of(spec: &AgentSpec) -> Option<&Project> {
+    if let Runtime::Project(project) = &spec.runtime { Some(project) } else { None }
+}

@@ -1,0 +1,214 @@
+//! Facts about the mounts of a planned stack, from the disks and the engine of this computer.
+
+use std::{fs, path::Path, time::Duration};
+
+use covey_host::{MountSurvey, PathKind, SurveyedContainer};
+use covey_import::{ComputerFacts, MountFacts, MountKind, OtherMount};
+use covey_os::mount_table::{MountEntry, MountTable};
+use covey_types::{
+    Name,
+    agent::{Project, SystemPath},
+};
+use tokio::{task::spawn_blocking, time::timeout};
+
+use crate::NodeHandle;
+
+/// Number of files at which counting ends: minutes on a hard disk, which each snapshot would take too.
+const MAX_FILES: u64 = 2_000_000;
+/// Number of entries that a first look reads, to tell a folder with files from a bare mount point.
+const FIRST_FILES: u64 = 64;
+/// Timeout of a first look, which a dead network share never answers. It includes the start of a
+/// container, for a path that is closed to the node.
+const LOOK_TIMEOUT: Duration = Duration::from_mins(1);
+/// Label of a container that may write to the files of stacks, such as a file manager.
+const SHARING_LABEL: &str = "covey.shares-files";
+
+/// Examines `sources` of a project. `stacks` are the other stacks whose paths refer to this computer.
+pub(super) async fn gather(
+    node: &NodeHandle,
+    project: &Project,
+    sources: Vec<String>,
+    stacks: &[(Name, Project)],
+) -> ComputerFacts {
+    let mut computer = ComputerFacts { node: Some(node.id()), ..ComputerFacts::default() };
+    if sources.is_empty() {
+        return computer;
+    }
+
+    let survey = match describe_computer(node, project, stacks, &mut computer).await {
+        Ok(survey) => survey,
+        Err(cause) => {
+            let facts = of_kind(MountKind::Unavailable(cause));
+            computer.mounts = sources.into_iter().map(|source| (source, facts.clone())).collect();
+            return computer;
+        }
+    };
+
+    for source in sources {
+        let name = project.engine_source(&source);
+        let is_bind = name.starts_with('/');
+        // The key of an anonymous volume is no name in the engine.
+        let is_named = project.external_volumes.contains(name)
+            || project.mounts.get(&source).is_some_and(|record| record.volume.is_some());
+        let volume = survey.volume(name).filter(|_| is_named);
+
+        let facts = match volume.map(|volume| (volume.share(), volume.folder())) {
+            Some((Some(address), _)) => Ok(of_kind(MountKind::Share(address))),
+            Some((None, Err(driver))) => Ok(of_kind(MountKind::Driver(driver.to_owned()))),
+            Some((None, Ok(folder))) => examine(node, &computer, name, folder).await,
+            None if is_bind => examine(node, &computer, name, name).await,
+            None => continue,
+        };
+        let facts = facts.unwrap_or_else(|cause| of_kind(MountKind::Unavailable(cause)));
+        computer.mounts.insert(source, facts);
+    }
+    computer
+}
+
+/// Fills in the room, the folder of the node, and the mounts of others.
+async fn describe_computer(
+    node: &NodeHandle,
+    project: &Project,
+    stacks: &[(Name, Project)],
+    computer: &mut ComputerFacts,
+) -> Result<MountSurvey, String> {
+    let survey = MountSurvey::take().await.map_err(|error| error.to_string())?;
+    let room = node.parts.content.run(covey_content::ContentStore::room).await;
+    computer.room_bytes = room.map_err(|error| error.to_string())?;
+
+    let mut others = Vec::new();
+    for container in &survey.containers {
+        others.extend(container_mounts(container, project, &survey));
+    }
+    for (name, stack) in stacks {
+        others.extend(stack_mounts(name, stack));
+    }
+
+    let node_folder = node.parts.export_targets.parent().map(text);
+    let resolve = move || {
+        for other in others.iter_mut().filter(|other| other.source.starts_with('/')) {
+            other.source = without_links(&other.source);
+        }
+        (others, node_folder.as_deref().map(without_links))
+    };
+    let resolved = timeout(LOOK_TIMEOUT, spawn_blocking(resolve)).await.ok().and_then(Result::ok);
+    (computer.others, computer.node_folder) =
+        resolved.ok_or("a folder that another container mounts does not answer")?;
+    Ok(survey)
+}
+
+/// Examines the folder or file `path`, which the engine knows as `name`.
+async fn examine(
+    node: &NodeHandle,
+    computer: &ComputerFacts,
+    name: &str,
+    path: &str,
+) -> Result<MountFacts, String> {
+    let host = &node.parts.host;
+    let look = timeout(LOOK_TIMEOUT, host.probe_path(Path::new(path), FIRST_FILES)).await;
+    let look = look.map_err(|_| "its disk does not answer")?;
+    let mut probe = look.map_err(|error| error.to_string())?;
+
+    let table = MountTable::read();
+    if let Some(point) = table.missing_above(&probe.path) {
+        return Err(format!("the disk at {} is not mounted", point.display()));
+    }
+    let mut facts = locate(&table, &probe.path);
+    facts.has_files = probe.files > 0;
+    if matches!(probe.kind, PathKind::Special) {
+        facts.kind = MountKind::Special;
+    }
+
+    // A home folder or a film library would take minutes, and its size decides nothing.
+    let needs_size = facts.kind == MountKind::Local && computer.objection(name, &facts).is_none();
+    if needs_size && !probe.is_complete {
+        let count = host.probe_path(Path::new(path), MAX_FILES).await;
+        probe = count.map_err(|error| error.to_string())?;
+    }
+    facts.size = probe.is_complete.then_some((probe.size, probe.files));
+    Ok(facts)
+}
+
+/// Counts the files of a source that a person wants as data, unless that has been done.
+pub(super) async fn measure(node: &NodeHandle, facts: &mut MountFacts) {
+    if facts.size.is_none() && matches!(facts.kind, MountKind::Local | MountKind::WholeDisk) {
+        match node.parts.host.probe_path(Path::new(&facts.path), u64::MAX).await {
+            Ok(probe) => facts.size = Some((probe.size, probe.files)),
+            Err(error) => facts.kind = MountKind::Unavailable(error.to_string()),
+        }
+    }
+}
+
+/// Returns the facts that the mount table has about a path without symbolic links.
+fn locate(table: &MountTable, path: &Path) -> MountFacts {
+    let entry = table.containing(path);
+    let is_whole_disk = |entry: &MountEntry| entry.point == path && entry.is_whole_disk();
+    let kind = match (table.share_of(path), entry) {
+        (Some(address), _) => MountKind::Share(address),
+        (None, Some(entry)) if entry.is_remote() => MountKind::Driver(entry.kind.clone()),
+        (None, Some(entry)) if is_whole_disk(entry) => MountKind::WholeDisk,
+        (None, _) => MountKind::Local,
+    };
+
+    MountFacts {
+        path: text(path),
+        disk: entry.map(|entry| text(&entry.point)).filter(|point| point != "/"),
+        inner_disks: table.below(path).map(text).collect(),
+        ..of_kind(kind)
+    }
+}
+
+/// Returns the mounts of a container, unless it belongs to Covey, or to `project` under Compose.
+fn container_mounts(
+    container: &SurveyedContainer,
+    project: &Project,
+    survey: &MountSurvey,
+) -> Vec<OtherMount> {
+    let label = |name: &str| Some(container.labels.as_ref()?.get(name)?.as_str());
+    let stack = label("com.docker.compose.project");
+    let original_stack = stack.map(|name| name.trim_end_matches("-before-covey"));
+    if label("covey.node").is_some() || original_stack == project.compose_name.as_deref() {
+        return Vec::new();
+    }
+
+    let name = container.names.first().map(|name| name.trim_start_matches('/'));
+    let mounts = container.mounts.as_deref().unwrap_or_default();
+    let is_tool = label(SHARING_LABEL).is_some() || mounts.iter().any(|it| is_engine(&it.source));
+    let others = mounts.iter().map(|mount| {
+        let folder = survey.volume(&mount.name).and_then(|volume| volume.folder().ok());
+        OtherMount {
+            user: original_stack.or(name).unwrap_or_default().to_owned(),
+            source: folder.unwrap_or(&mount.source).to_owned(),
+            is_caretaker: is_tool || !mount.is_writable,
+        }
+    });
+    others.filter(|other| !other.source.is_empty()).collect()
+}
+
+fn stack_mounts(name: &Name, stack: &Project) -> Vec<OtherMount> {
+    let is_tool = stack.service_mounts().any(|mount| is_engine(mount.source))
+        || stack.services.values().any(|service| service.labels.contains_key(SHARING_LABEL));
+    let others = stack.service_mounts().map(|mount| OtherMount {
+        user: name.to_string(),
+        source: stack.engine_source(mount.source).to_owned(),
+        is_caretaker: is_tool || mount.is_read_only,
+    });
+    others.collect()
+}
+
+fn is_engine(source: &str) -> bool {
+    SystemPath::of(source) == Some(SystemPath::Engine)
+}
+
+fn of_kind(kind: MountKind) -> MountFacts {
+    MountFacts { kind, ..MountFacts::default() }
+}
+
+/// Resolves the symbolic links of a path, if the node may read them. Blocks.
+fn without_links(path: &str) -> String {
+    fs::canonicalize(path).map_or_else(|_| path.to_owned(), |path| text(&path))
+}
+
+fn text(path: &Path) -> String {
+    path.display().to_string()
+}
