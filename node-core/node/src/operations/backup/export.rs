@@ -20,7 +20,7 @@ use std::{
 
 use covey_content::{ContentError, ContentStore, FileOwnership};
 use covey_core::Node;
-use covey_os::{clock, folder};
+use covey_os::{clock, folder, mount_table::MountTable};
 use covey_types::{
     ContentId, Name, Wall,
     agent::{
@@ -35,12 +35,13 @@ use super::{
     files::{fetch_intact, folder_error},
     history::History,
     paths::{local_folder, unusable_folder},
+    protection,
     refresh::refresh,
     replace::{self, NewAgent},
     target::{self, LOCK_FILE},
     view::{ImportedData, LeftOutPaths, WrittenSnapshot},
 };
-use crate::NodeHandle;
+use crate::{NodeHandle, work::last_exports::{self, LastExport}};
 
 const LATEST: &str = "latest";
 const PREVIOUS: &str = "previous";
@@ -137,7 +138,7 @@ async fn write_export(
     let write = move |store: &ContentStore| {
         write(store, &path, id, &spec, &record)?;
         // An export must succeed while the disk of the node itself is full.
-        if let Err(error) = target::remember(&list, &path) {
+        if let Err(error) = remember(store, &list, &path, id, record) {
             tracing::warn!(%error, "folder of an export is not remembered");
         }
         Ok(())
@@ -154,6 +155,21 @@ async fn write_export(
         left_out: LeftOutPaths::default(),
         unprotected,
     })
+}
+
+/// Adds the `folder` of an export to the file `targets`, and records its mounts beside that file.
+fn remember(
+    store: &ContentStore,
+    targets: &Path,
+    folder: &Path,
+    files: ContentId,
+    record: ExportRecord,
+) -> Result<(), ContentError> {
+    target::remember(targets, folder)?;
+
+    let paths = protection::sizes(store, files)?.into_keys().collect();
+    let export = LastExport { set: record.version.set, taken: record.taken, paths };
+    Ok(last_exports::remember(&targets.with_file_name(last_exports::FILE), record.name, export)?)
 }
 
 /// Refuses a snapshot of an update that may still be undone. Returns the places that it leaves out.
@@ -259,33 +275,11 @@ fn write_tree(store: &ContentStore, tree: ContentId, target: &Path) -> Result<()
 }
 
 /// Refuses a folder on a disk of `/etc/fstab` that is not mounted: the export would end up on the
-/// system disk. Systems other than Linux lack one of the two tables.
+/// system disk.
 fn check_mounted(folder: &Path) -> io::Result<()> {
-    let [Ok(fstab), Ok(mounts)] = ["/etc/fstab", "/proc/self/mounts"].map(fs::read_to_string)
-    else {
-        return Ok(());
-    };
-    missing_mount(folder, &fstab, &mounts).map_or(Ok(()), |point| {
+    MountTable::read().missing_above(folder).map_or(Ok(()), |point| {
         Err(io::Error::other(format!("the disk for {} is not mounted", point.display())))
     })
-}
-
-/// Returns a mount point above `folder` that is in `fstab`, but not in `mounts`. Both tables have
-/// the format of fstab(5).
-fn missing_mount(folder: &Path, fstab: &str, mounts: &str) -> Option<PathBuf> {
-    let points = |table: &str| -> Vec<PathBuf> {
-        let lines = table.lines().filter(|line| !line.trim_start().starts_with('#'));
-        let fields = lines.filter_map(|line| line.split_whitespace().nth(1));
-        fields.map(|field| field.replace(r"\040", " ").into()).collect()
-    };
-    let mounted_points = points(mounts);
-    // The table of a chroot lacks the root folder.
-    let ancestors = points(fstab)
-        .into_iter()
-        .filter(|point| point.parent().is_some() && folder.starts_with(point));
-    ancestors
-        .map(|point| fs::canonicalize(&point).unwrap_or(point))
-        .find(|point| !mounted_points.contains(point))
 }
 
 /// Creates the folder of an export, and locks it. Refuses a folder with other files.
@@ -533,17 +527,6 @@ mod tests {
     use tempfile::TempDir;
 
     use super::*;
-
-    #[test]
-    fn disk_of_fstab_has_to_be_mounted() {
-        let fstab = "a / ext4\n#b /disks/old ext4\nc\t/disks/my\\040backup/ ext4 nofail\n";
-        let missing = |folder, mounts| missing_mount(Path::new(folder), fstab, mounts);
-
-        assert_eq!(missing("/disks/my backup/notes", ""), Some("/disks/my backup".into()));
-        assert_eq!(missing("/disks/my backup/notes", r"c /disks/my\040backup ext4"), None);
-        assert_eq!(missing("/disks/my backups/notes", ""), None);
-        assert_eq!(missing("/disks/old/notes", ""), None);
-    }
 
     #[test]
     fn export_gives_way_only_to_its_descendant() {

@@ -1,0 +1,72 @@
+//! Commands for the mounts of stacks: their classes and their protection.
+
+use covey_import::{ImportNotes, ImportPlan, ImportScope, ImportedAgent};
+use covey_types::{
+    Name,
+    agent::{AgentSpec, MountClass, Runtime},
+};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use super::{ApiResult, Control, ErrorCode};
+pub use crate::operations::backup::protection::MountView;
+use crate::operations::{apply, backup::protection, mounts};
+
+/// Gives the mounts of a plan their classes, and changes nothing.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct ClassifyImport {
+    pub plan: ImportPlan,
+}
+
+/// Lists the mounts of a stack with their protection; none for other agents.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct ListMounts {
+    pub name: Name,
+}
+
+/// Changes the class of a mount, as an update of its stack.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct SetMountClass {
+    pub name: Name,
+    /// Name of a volume, or absolute path.
+    pub source: String,
+    pub class: MountClass,
+}
+
+pub(super) async fn classify(control: &Control, request: ClassifyImport) -> ApiResult<ImportPlan> {
+    let mut plan = request.plan;
+    mounts::classify(&control.node, &mut plan).await?;
+    Ok(plan)
+}
+
+pub(super) async fn list(control: &Control, request: ListMounts) -> ApiResult<Vec<MountView>> {
+    let spec = spec_of(control, request.name.clone()).await?;
+    let Runtime::Project(project) = &spec.runtime else { return Ok(Vec::new()) };
+    Ok(protection::mounts(&control.node, &request.name, project).await?)
+}
+
+pub(super) async fn set_class(control: &Control, request: SetMountClass) -> ApiResult<()> {
+    let SetMountClass { name, source, class } = request;
+    let mut agent = ImportedAgent::new(name.to_string(), spec_of(control, name).await?);
+    agent.mount_choices.insert(source, class);
+    let plan = ImportPlan {
+        agents: vec![agent],
+        schedules: Vec::new(),
+        scope: ImportScope::Listed,
+        notes: ImportNotes::default(),
+    };
+
+    let commands = Box::new(control.clone());
+    let outcomes = Box::pin(apply::run(commands, &control.data, plan, true, &[])).await?;
+    let failure = outcomes.into_iter().find_map(|outcome| outcome.error);
+    failure.map_or(Ok(()), |reason| Err(ErrorCode::BadArguments { reason }.into()))
+}
+
+async fn spec_of(control: &Control, name: Name) -> ApiResult<AgentSpec> {
+    let agent = name.clone();
+    let spec = control.node.read(move |node| node.spec(&agent).map(|it| AgentSpec::clone(it)));
+    Ok(spec.await?.ok_or(ErrorCode::UnknownAgent { name })?)
+}
