@@ -16,7 +16,7 @@ use serde_json::Value;
 use crate::{compare::ClusterContents, credential, schedule::ImportedSchedule};
 
 /// Fields that hold identifiers. A password such as `postgres` occurs in them by chance.
-const IDENTIFIER_FIELDS: [&str; 13] = [
+const IDENTIFIER_FIELDS: [&str; 14] = [
     "adopted",
     "compose_name",
     "container_name",
@@ -24,6 +24,7 @@ const IDENTIFIER_FIELDS: [&str; 13] = [
     "folder",
     "image",
     "kind",
+    "mounts",
     "name",
     "networks",
     "ports",

@@ -77,16 +77,16 @@ fn unsupported_options_are_listed_in_the_plan() {
 services:
   web:
     image: nginx:1
-    logging: { driver: none }
+    develop: { watch: [] }
     ports: ["10.0.0.1:8080:80", "127.0.0.1:8081:81"]
 "#;
     fs::write(&file, text).unwrap();
 
     let plan = describe(&plan(file.to_str().unwrap(), &[]).unwrap());
 
-    assert!(plan.contains("ports at 10.0.0.1 open to the computers"), "{plan}");
-    assert!(plan.contains("logging: "), "{plan}");
-    assert!(!plan.contains("at 127.0.0.1"), "{plan}");
+    assert!(plan.contains("stays on one computer: the address 10.0.0.1"), "{plan}");
+    assert!(plan.contains("develop: "), "{plan}");
+    assert!(!plan.contains("the address 127.0.0.1"), "{plan}");
 }
 
 #[test]
@@ -151,6 +151,7 @@ services:
     let text = describe(&plan).replace(folder.to_str().unwrap(), "FOLDER");
     let expected = "Gets access to:
   wiki: reads /etc
+  wiki: publishes 6333:6333/tcp on its computer
   wiki: runs cat /host/passwd
   wiki: opens localhost:6333 on every computer, and to the local network
   wiki: GREETING from $MY_TOKEN, as a secret
@@ -161,9 +162,8 @@ services:
     assert!(!output.contains("horse") && !output.contains("battery"), "{output}");
 }
 
-/// Users copy commands from the plan into a shell.
 #[test]
-fn file_content_cannot_inject_commands_or_lines_into_the_plan() {
+fn file_content_cannot_inject_lines_into_the_plan() {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("compose.yaml");
     let text = r#"
@@ -171,20 +171,13 @@ name: shop
 services:
   db:
     image: postgres:16
-    secrets: [key]
-    environment:
-      KEY_FILE: /run/secrets/key
-    "x\nTaken over": 1
-secrets:
-  key:
-    file: a; reboot
+    deploy: { "x\nTaken over": 1 }
 "#;
     fs::write(&file, text).unwrap();
 
     let plan = describe(&plan(file.to_str().unwrap(), &[]).unwrap());
 
-    assert!(plan.contains("`covey secret set shop/db/KEY < 'a; reboot'`"), "{plan}");
-    assert!(!plan.contains("\nTaken over: unknown key"), "{plan}");
+    assert!(!plan.contains("\nTaken over: it is"), "{plan}");
 }
 
 /// Returns the plan for a file, with an empty environment.

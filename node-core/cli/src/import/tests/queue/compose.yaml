@@ -33,4 +33,3 @@ services:
       - "127.0.0.1:15672:15672"
       - "5672"
     restart: always
-    restrat: always
