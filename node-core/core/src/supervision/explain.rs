@@ -136,6 +136,7 @@ impl DecisionInputs<'_> {
 
     /// Returns a hold reason as a text for users.
     #[must_use]
+    #[expect(clippy::too_many_lines, reason = "one arm for each reason")]
     pub fn sentence(&self, hold: &HoldReason) -> String {
         let title = |node: &NodeId| self.title_of(*node);
         match hold {
@@ -158,6 +159,15 @@ impl DecisionInputs<'_> {
             HoldReason::Margin(remaining) => format!(
                 "an unreachable computer may still run it; starts in {} s at the latest",
                 remaining.as_secs() + 1
+            ),
+            HoldReason::StackLease { node, left } => format!(
+                "its containers may still run on {}; Covey there has {} s to come back",
+                title(node),
+                left.as_secs() + 1
+            ),
+            HoldReason::RunsWithoutNode(node) => format!(
+                "Covey is off on {}, and has left the containers running; start Covey there",
+                title(node)
             ),
             HoldReason::MayReturn { node, left } => format!(
                 "{} may still run it: this computer did not see it fail; starts in {} s unless it returns",
