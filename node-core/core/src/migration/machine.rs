@@ -346,6 +346,14 @@ impl Migration {
         match message {
             MigrationMessage::Offer { id, name, epoch, generation, cause } => {
                 let cause = cause.unwrap_or(MoveCause::Placement);
+                // The offer may have overtaken the verdict of the trial; the source repeats it.
+                let is_early = cause == MoveCause::Requested
+                    && is_on_trial(&name, view)
+                    && status_of(view.gossip, self.me, &name).is_none();
+                if is_early {
+                    return;
+                }
+
                 let offer = super::incoming::HandOffOffer { id, name, epoch, generation, cause };
                 self.incoming.on_offer(from, offer, self.is_closed(), context, out);
             }
