@@ -65,7 +65,7 @@ fn restore_writes_in_place_and_a_missing_disk_starts_nothing(engine: EngineKind)
     node.cli_ok(&["apply", &file, "--yes"]);
     assert_eq!(site.rows(), [row].into());
 
-    node.cli_ok(&["rm", "wiki"]);
+    node.cli_ok(&["rm", "wiki", "--force"]);
     run("mv ada/wiki/moved ada/wiki/data");
     assert_eq!(describe(), original);
 }

@@ -41,6 +41,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::soak::",
         // Further cases of a promise.
         "::away::on_docker::compose_up",
+        "::away::on_docker::crashed_stack",
         "::away::on_docker::power_loss",
         "::clocks::",
         "::consensus::two_nodes_survive_the_loss_of_the_learner",
@@ -58,7 +59,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::exclusive::start_waits",
         "::failover::outage_of_five_seconds",
         "::generated::missing_sync",
-        "::in_place::large_stack",
+        "::stacks::in_place::",
         "::judges::",
         "::name_leases::frozen_holder",
         "::editor::changed_variable",
@@ -154,7 +155,7 @@ pub(super) const NODE: Plan = Plan {
         "::flipped_bit_in_any_other_file",
         "::intruder::garbage",
         "::log_of_large_entries_is_purged",
-        "::places::tests::power_cut_at_any_step",
+        "at_any_step_of_a_return_or_restore",
     ],
     loads: &[
         ("covey_raft::tests::linearizability::", Load::Background),

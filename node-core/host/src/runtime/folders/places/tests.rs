@@ -22,13 +22,18 @@ thread_local! {
 
 #[test]
 fn crash_at_any_step_of_a_return_or_restore_shows_no_half_folder() {
-    interrupt_each_step(Computer::new);
+    interrupt_steps(Computer::new, 1);
+}
+
+#[test]
+fn crash_at_some_steps_of_a_return_or_restore_shows_no_half_folder() {
+    interrupt_steps(Computer::new, 14);
 }
 
 #[test]
 fn power_cut_at_any_step_of_a_return_or_restore_shows_no_half_folder() {
     if Computer::with_disks().is_some() {
-        interrupt_each_step(|| Computer::with_disks().unwrap());
+        interrupt_steps(|| Computer::with_disks().unwrap(), 1);
     }
 }
 
@@ -209,14 +214,14 @@ fn precopy_reports_its_progress_and_needs_room() {
     assert!(progress.done_bytes() > 300_000 && progress.done_bytes() == progress.total_bytes());
 }
 
-/// Interrupts a return and the restore after it at each step, and the recovery at one of its steps.
-fn interrupt_each_step(create: fn() -> Computer) {
+/// Interrupts a return and the restore after it every `stride` steps, and then also the recovery.
+fn interrupt_steps(create: fn() -> Computer, stride: usize) {
     let unharmed = create().adopted();
     let original = unharmed.listing();
     unharmed.run(&unharmed.work_elsewhere(), MOUNTS).unwrap();
     let changed = unharmed.listing();
 
-    for step in 0.. {
+    for step in (0..).step_by(stride) {
         let mut home = create().adopted();
         let first = home.head().snapshot.unwrap().files;
         let start = home.work_elsewhere();
