@@ -10,7 +10,7 @@ use ts_rs::TS;
 
 use super::{ApiResult, Control, ErrorCode};
 pub use crate::operations::backup::protection::MountView;
-use crate::operations::{apply, backup::protection, mounts};
+use crate::operations::{apply, backup::protection};
 
 /// Gives the mounts of a plan their classes, and changes nothing.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -38,7 +38,7 @@ pub struct SetMountClass {
 
 pub(super) async fn classify(control: &Control, request: ClassifyImport) -> ApiResult<ImportPlan> {
     let mut plan = request.plan;
-    mounts::classify(&control.node, &mut plan).await?;
+    apply::classify(&control.node, &mut plan).await?;
     Ok(plan)
 }
 

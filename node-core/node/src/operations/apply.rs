@@ -2,6 +2,9 @@
 
 pub(crate) mod contents;
 mod error;
+mod mount_classes;
+mod mount_facts;
+pub(crate) mod stack_text;
 mod steps;
 
 use covey_import::{ImportAction, ImportComparison, ImportPlan, ImportSubject};
@@ -12,6 +15,7 @@ use ts_rs::TS;
 
 pub(crate) use self::{
     error::PlanError,
+    mount_classes::classify,
     steps::{StepCommands, StepFuture},
 };
 use super::backup::{DataOperations, paths::local_folder};
@@ -33,10 +37,15 @@ pub struct ImportOutcome {
 pub(crate) async fn run(
     commands: Box<dyn StepCommands>,
     running: &DataOperations,
-    plan: ImportPlan,
+    mut plan: ImportPlan,
     replace: bool,
     remove: &[Name],
 ) -> Result<Vec<ImportOutcome>, PlanError> {
+    // The classes that a person has seen stay, also if the files have changed since.
+    if plan.agents.iter().all(|agent| agent.mounts.is_empty()) {
+        classify(commands.node(), &mut plan).await?;
+    }
+
     let (contents, comparison) = contents::compare(commands.node(), &plan).await?;
     check(&comparison, replace)?;
     create_folders(&plan).await?;

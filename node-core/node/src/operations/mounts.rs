@@ -1,12 +1,8 @@
-//! Mounts of stacks: their classes, and the refusal of edits after which one would be empty.
-
-mod classes;
-mod facts;
+//! Refusal of edits after which a service would find a mount empty.
 
 use covey_core::Node;
 use covey_types::agent::AgentSpec;
 
-pub(crate) use self::classes::classify;
 use crate::{
     NodeHandle,
     work::mounts::MountsQuery,

@@ -50,7 +50,7 @@ pub struct SurveyedVolume {
 
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-struct VolumeList {
+struct SurveyedVolumes {
     volumes: Option<Vec<SurveyedVolume>>,
 }
 
@@ -64,7 +64,7 @@ impl MountSurvey {
         let Ok(engine) = Engine::find().await else { return Ok(Self::default()) };
 
         let containers = engine.get("/containers/json?all=true").await.map_err(io::Error::other)?;
-        let list: VolumeList = engine.get("/volumes").await.map_err(io::Error::other)?;
+        let list: SurveyedVolumes = engine.get("/volumes").await.map_err(io::Error::other)?;
         Ok(Self { containers, volumes: list.volumes.unwrap_or_default() })
     }
 

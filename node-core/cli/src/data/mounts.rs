@@ -5,10 +5,10 @@ use covey_node::control::{ListMounts, MountView, SetMountClass};
 use covey_os::clock;
 use covey_types::{Name, Wall, agent::MountClass};
 
+use super::tables::size;
 use crate::{
     CliResult,
     client::{Client, MAX_TIMEOUT},
-    data::tables::size,
     out::{Out, table},
     text,
 };

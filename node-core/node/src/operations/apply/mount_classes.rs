@@ -6,11 +6,8 @@ use covey_types::{
     agent::{AgentSpec, MountClass, Project, Runtime, SystemPath},
 };
 
-use super::facts;
-use crate::{
-    NodeHandle,
-    operations::apply::{PlanError, contents},
-};
+use super::{PlanError, contents, mount_facts};
+use crate::NodeHandle;
 
 /// Gives the mounts of each stack in a plan their classes. Changes nothing but the plan.
 pub(crate) async fn classify(node: &NodeHandle, plan: &mut ImportPlan) -> Result<(), PlanError> {
@@ -80,10 +77,10 @@ async fn gather(
         }
     }
 
-    let mut computer = facts::gather(node, &project, sources, stacks).await;
+    let mut computer = mount_facts::gather(node, &project, sources, stacks).await;
     for (source, facts) in &mut computer.mounts {
         if agent.mount_choices.get(source) == Some(&MountClass::Data) {
-            facts::measure(node, facts).await;
+            mount_facts::measure(node, facts).await;
         }
     }
     computer
