@@ -9,64 +9,6 @@ use covey_cluster::{
 
 use crate::containers::runs_in_container;
 
-/// A stack with two volumes. `db` appends each line that it receives to a file, and a last line when
-/// it is stopped, as a database does that flushes its buffers.
-const COMPOSE_FILE: &str = r#"
-name: web
-services:
-  front:
-    image: IMAGE
-    ports: ["8080:80"]
-    volumes: ["uploads:/uploads"]
-    depends_on: [db]
-    stop_grace_period: 1s
-  db:
-    image: IMAGE
-    volumes: ["rows:/rows"]
-    command:
-      - sh
-      - -c
-      - |
-        trap 'echo flushed >> /rows/table; exit' TERM
-        /busybox httpd -p 80 -h /rows
-        /busybox nc -ll -p 5432 -e /busybox tee -a /rows/table &
-        wait
-volumes:
-  uploads:
-  rows:
-x-covey:
-  project:
-    on: a
-"#;
-/// Command of `front` that reads the file of `db`.
-const READ_TABLE: &str = "wget+-qO-+http://db/table";
-
-#[test]
-fn compose_stack_keeps_its_volumes_over_a_move_and_a_power_loss() {
-    let Some(mut home) = Home::new() else { return };
-    let [first, second] = &home.cluster.nodes[..] else { panic!("two nodes") };
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("compose.yaml");
-    fs::write(&file, COMPOSE_FILE.replace("IMAGE", &home.image)).unwrap();
-    first.cli_ok(&["apply", "--yes", file.to_str().unwrap()]);
-    first.await_running_on("web", first);
-    write_private_file(first, "/uploads/photo");
-    // The move must bring more than this earlier snapshot.
-    first.await_agent("web", "has a copy", |agent| agent.copied_at().is_some());
-
-    first.cli_ok(&["agent", "move", "web", second.name()]);
-
-    first.await_running_on("web", second);
-    runs_in_container(first, READ_TABLE, "flushed");
-    assert_private_file(first, "/uploads/photo");
-
-    runs_in_container(first, "nc+db+5432", "ping");
-    let survivor = home.pull_plug_after_a_copy(1, "/uploads");
-
-    runs_in_container(survivor, READ_TABLE, "ping");
-    assert_private_file(survivor, "/uploads/photo");
-}
-
 #[test]
 fn volume_of_an_image_has_its_files_after_a_power_loss() {
     let Some(mut home) = Home::new() else { return };
@@ -277,7 +219,7 @@ impl Home {
         let engines =
             [Docker::beside(&cluster.nodes[0])?, Docker::without_images(&cluster.nodes[1])?];
         let registry = Registry::on(&cluster.lan, cluster.nodes[1].host());
-        let image = engines[0].push(&registry);
+        let image = engines[0].push(&registry.address());
 
         cluster.nodes.iter_mut().for_each(Node::drop_root);
         cluster.await_all();

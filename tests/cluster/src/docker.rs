@@ -11,9 +11,10 @@ use std::{
 use rustix::process::{Pid, Signal, kill_process};
 use tempfile::TempDir;
 
-use crate::{
-    Household, Lan, Node, Registry, busybox, cleanup::ENGINE_FOLDER, eventually, podman, privileges,
-};
+use crate::{Lan, Node, busybox, cleanup::ENGINE_FOLDER, eventually, podman, privileges};
+
+/// Host of the registry from which Podman pulls without TLS. Docker does so from any host.
+pub(crate) const REGISTRY_HOST: u8 = 3;
 
 /// Time for a server to start or to end on a busy machine.
 const TIMEOUT: Duration = Duration::from_secs(90);
@@ -64,7 +65,7 @@ impl Docker {
         Some(docker)
     }
 
-    /// Like [`Self::beside`], for an engine that must pull its images from a [`Registry`].
+    /// Like [`Self::beside`], for an engine that must pull its images from a registry.
     #[must_use]
     pub fn without_images(node: &Node) -> Option<Self> {
         Self::of_kind(EngineKind::Docker, node, None)
@@ -107,7 +108,7 @@ impl Docker {
         command.args(NAMESPACES).args(["--propagation", "slave"]);
         command.args(["sh", "-c", include_str!("docker/start.sh"), "sh", program]);
         command.arg(self.folder.path()).arg(&self.socket).arg(Node::UNPRIVILEGED_ID.to_string());
-        command.arg(Lan::address(Household::DEVICE).to_string()).args(&self.hidden);
+        command.arg(Lan::address(REGISTRY_HOST).to_string()).args(&self.hidden);
         self.process = Some(spawn(node.lan(), node.host(), command, self.folder.path()));
 
         eventually("Docker answers", TIMEOUT, || self.try_run(&["ps"]));
@@ -149,10 +150,10 @@ impl Docker {
         self.run(&["volume", "create", name]);
     }
 
-    /// Pushes [`busybox::IMAGE`] to `registry`, and returns its name there.
+    /// Pushes [`busybox::IMAGE`] to the address `registry`, and returns its name there.
     #[must_use]
-    pub fn push(&self, registry: &Registry) -> String {
-        let name = format!("{}/busybox:1", registry.address());
+    pub fn push(&self, registry: &str) -> String {
+        let name = format!("{registry}/busybox:1");
         self.run(&["tag", busybox::IMAGE, &name]);
         self.run(&["push", &name]);
         name

@@ -25,7 +25,7 @@ use tempfile::TempDir;
 use crate::{
     AgentViewExt as _, Docker, EngineKind, Lan, Node, Registry, Site,
     api::{Role, Witness},
-    docker::create_folder,
+    docker::{REGISTRY_HOST, create_folder},
     pair_as, require_root,
 };
 
@@ -42,7 +42,7 @@ pub struct Household {
 
 impl Household {
     /// Host without a node, for clients and the registry.
-    pub const DEVICE: u8 = 3;
+    pub const DEVICE: u8 = REGISTRY_HOST;
 
     /// Creates a household with its first computer, `desk`. Returns `None` and reports the test as
     /// skipped if this machine cannot run an engine.
@@ -137,7 +137,7 @@ impl Computer {
     #[must_use]
     pub fn site(&self, port: u16) -> Site {
         let address = (Lan::address(self.node.host()), port).into();
-        Site { lan: Arc::clone(self.node.lan()), address }
+        Site { lan: Arc::clone(self.node.lan()), client: Household::DEVICE, address }
     }
 
     /// Waits until two computers have a snapshot of `stack` that is taken after this call. The stack

@@ -12,7 +12,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use crate::{Household, Lan, await_ok, hold, until};
+use crate::{Lan, await_ok, hold, until};
 
 /// Pause between two writes. Each costs a process of PostgreSQL.
 const WRITE_INTERVAL: Duration = Duration::from_millis(250);
@@ -25,6 +25,8 @@ const READ_TIMEOUT: Duration = Duration::from_secs(20);
 #[derive(Clone, Debug)]
 pub struct Site {
     pub(crate) lan: Arc<Lan>,
+    /// Host from which the requests come.
+    pub(crate) client: u8,
     pub(crate) address: SocketAddr,
 }
 
@@ -36,7 +38,7 @@ impl Site {
     /// The connection fails, or the status is not 200.
     pub fn get(&self, path: &str) -> io::Result<String> {
         let connect = || TcpStream::connect_timeout(&self.address, CONNECT_TIMEOUT);
-        let mut stream = self.lan.inside(Household::DEVICE, connect)?;
+        let mut stream = self.lan.inside(self.client, connect)?;
         stream.set_read_timeout(Some(READ_TIMEOUT))?;
         let request = format!("GET {path} HTTP/1.0\r\nHost: {}\r\n\r\n", self.address);
         stream.write_all(request.as_bytes())?;
