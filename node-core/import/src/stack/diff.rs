@@ -9,7 +9,7 @@ use ts_rs::TS;
 use super::{StackSources, sources::is_public};
 use crate::{
     credential::is_credential,
-    files::{SourceFile, FileRole},
+    files::{FileRole, SourceFile},
 };
 
 /// Number of unchanged lines around a change, as in `diff -u`.

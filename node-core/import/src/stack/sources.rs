@@ -13,7 +13,7 @@ use ts_rs::TS;
 use super::env_file;
 use crate::{
     credential::is_credential,
-    files::{DiskAccess, SourceFile, FileRole},
+    files::{DiskAccess, FileRole, SourceFile},
     source::{ImportOptions, ImportSource},
     variables::Variables,
 };

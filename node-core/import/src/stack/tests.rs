@@ -136,7 +136,8 @@ fn edit_keeps_outside_changes_and_a_file_names_those_that_it_undoes() {
 fn inline_config_is_a_secret_and_an_external_one_is_refused() {
     let read = |definition: &str| {
         let service = "{ image: x, configs: [{ source: a, target: /a, mode: 0440 }] }";
-        let text = format!("name: a\nservices: {{ web: {service} }}\nconfigs: {{ a: {definition} }}");
+        let text =
+            format!("name: a\nservices: {{ web: {service} }}\nconfigs: {{ a: {definition} }}");
         plan_text(Path::new("compose.yaml"), text, &ImportOptions::default())
     };
 
