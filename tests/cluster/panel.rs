@@ -36,7 +36,8 @@ fn services_started_in_the_panel_open_on_every_computer() {
 /// panel, and a compose file by its plan. Opens each on three computers, by the address that their
 /// panels show.
 pub(crate) fn open_everywhere(server: &TcpServer<'_>) {
-    let Some(cluster) = Cluster::new(3, 0) else { return };
+    let Some(mut cluster) = Cluster::new(3, 0) else { return };
+    let _home = cluster.nodes[0].restart_with_temporary_home();
     let Some(_docker) = Docker::beside(&cluster.nodes[2]) else { return };
     let photos = tempfile::tempdir().unwrap();
     fs::write(photos.path().join("holiday.txt"), "").unwrap();

@@ -149,6 +149,20 @@ impl Node {
         ));
     }
 
+    /// Restarts the node with a new home folder, which gets the folders of pasted stacks.
+    ///
+    /// # Panics
+    ///
+    /// If the folder cannot be created, or the node does not start again.
+    #[must_use]
+    pub fn restart_with_temporary_home(&mut self) -> TempDir {
+        let home = TempDir::new().unwrap_or_else(|error| panic!("cannot create a home: {error}"));
+        self.kill();
+        self.set_env("HOME", &home.path().to_string_lossy());
+        self.start();
+        home
+    }
+
     /// Sets an environment variable of the node, from its next start.
     pub fn set_env(&mut self, name: &str, value: &str) {
         let export = format!("export {name}=");

@@ -90,7 +90,12 @@ fn file_in_a_closed_folder_and_its_stack_overwrite_each_other_only_on_request() 
 #[test]
 fn changed_variable_updates_only_its_service_and_a_bad_one_is_undone() {
     let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
-    home.registry.publish_version("web:1", Image::Busybox, "1", "if grep bad /www/greeting; then exit 1; fi");
+    home.registry.publish_version(
+        "web:1",
+        Image::Busybox,
+        "1",
+        "if grep bad /www/greeting; then exit 1; fi",
+    );
     let text = WIKI.replace("services:\n", "services:\n  side: { image: 'REGISTRY/web:1' }\n");
     let file = home.write("wiki/compose.yaml", &text);
     home.write("wiki/.env", "DB_PASSWORD=horse\n");

@@ -48,11 +48,16 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: StackTextVerb) -> CliR
         }
         StackTextVerb::Diff { stack: name, number } => {
             let diffs = match number {
-                Some(from) => client.request(&CompareStackVersions { name, from, to: None }).await?,
+                Some(from) => {
+                    client.request(&CompareStackVersions { name, from, to: None }).await?
+                }
                 None => client.request(&CompareStackFile { name }).await?,
             };
             let lines = text::diff_lines(&diffs).join("\n");
-            out.result(&diffs, || if lines.is_empty() { "no differences".to_owned() } else { lines });
+            out.result(
+                &diffs,
+                || if lines.is_empty() { "no differences".to_owned() } else { lines },
+            );
             Ok(())
         }
         StackTextVerb::Load(FileTransfer { stack, yes }) => {
@@ -118,7 +123,12 @@ impl StackChange<'_> {
     }
 
     /// Sets and removes variables; without any, lists them.
-    async fn variables(&self, file: Option<&str>, set: &[String], unset: &[String]) -> CliResult<()> {
+    async fn variables(
+        &self,
+        file: Option<&str>,
+        set: &[String],
+        unset: &[String],
+    ) -> CliResult<()> {
         let StackText { revision, variables: mut stored, .. } = self.read().await?;
         stored.retain(|variable| file.is_none_or(|file| variable.file == file));
         if set.is_empty() && unset.is_empty() {
@@ -138,7 +148,8 @@ impl StackChange<'_> {
         let mut variables: Vec<_> = unset.iter().map(|name| variable(name, None)).collect();
         for entry in set {
             let stated = entry.split_once('=').map(|(name, value)| (name, value.to_owned()));
-            let Some((name, value)) = stated.or_else(|| Some((entry, env::var(entry).ok()?))) else {
+            let Some((name, value)) = stated.or_else(|| Some((entry, env::var(entry).ok()?)))
+            else {
                 return Err(CliError::Usage(format!("{entry} is not set; write {entry}=VALUE")));
             };
             variables.push(variable(name, Some(value)));
@@ -165,7 +176,9 @@ impl StackChange<'_> {
 
         // These commands have no option for the class of a mount.
         plan.agents.iter_mut().flat_map(|it| &mut it.mounts).for_each(|it| it.choices.clear());
-        if !self.confirm(&text::describe_comparison(&plan, &comparison, false), "Apply this plan?")? {
+        if !self
+            .confirm(&text::describe_comparison(&plan, &comparison, false), "Apply this plan?")?
+        {
             return Ok(());
         }
 

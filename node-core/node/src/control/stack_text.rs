@@ -8,8 +8,8 @@ use ts_rs::TS;
 use super::{
     ApiError, ApiResult, Control, ErrorCode, ImportOutcome, ImportPreview, StartImport, import,
 };
-pub use crate::operations::stack_text::{DraftBase, StackDraft};
-use crate::operations::stack_text::{self, StackTextError, StoredStack};
+use crate::operations::apply::stack_text::{self, StackTextError, StoredStack};
+pub use crate::operations::apply::stack_text::{DraftBase, StackDraft};
 
 /// Reads the compose text of a stack.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]

@@ -2,7 +2,10 @@
 
 use std::{collections::BTreeMap, env, path::Path};
 
-use covey_import::{ClusterContents, DiskAccess, ImportError, ImportPlan, ImportedAgent, StackFile, StackSources, StackVariable};
+use covey_import::{
+    ClusterContents, DiskAccess, ImportError, ImportPlan, ImportedAgent, StackFile, StackSources,
+    StackVariable,
+};
 use covey_types::{
     Name,
     agent::{MountClass, ProjectDocument},
@@ -169,10 +172,11 @@ async fn read(
     let mut options = sources.options(disk);
     loop {
         let (path, attempt) = (sources.file.clone(), options.clone());
-        let mut error = match spawn_blocking(move || covey_import::plan_file(&path, &attempt)).await? {
-            Ok(plan) => return Ok(Ok(plan)),
-            Err(error) => error,
-        };
+        let mut error =
+            match spawn_blocking(move || covey_import::plan_file(&path, &attempt)).await? {
+                Ok(plan) => return Ok(Ok(plan)),
+                Err(error) => error,
+            };
 
         if let Some(path) = &error.unreadable
             && *base == DraftBase::File

@@ -73,7 +73,8 @@ pub(crate) async fn save_file(
     // A further version would abandon an update that is on trial.
     let agent = name.clone();
     let versions = node.read(move |node| node.spec_versions(&agent)).await?;
-    let is_updating = versions.iter().any(|it| matches!(it.state, SpecVersionState::Updating { .. }));
+    let is_updating =
+        versions.iter().any(|it| matches!(it.state, SpecVersionState::Updating { .. }));
     let latest = StoredStack::read(node, name, None).await?;
     if latest.document.is_edited && latest.document == stack.document && !is_updating {
         let mut spec = AgentSpec::clone(&latest.spec);
