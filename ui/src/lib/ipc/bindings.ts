@@ -1962,7 +1962,7 @@ key?: string, };
 export type CompareImport = { plan: ImportPlan, };
 
 /**
- * Lists the changes from the compose text of a stack to its files on this computer.
+ * Lists the changes from the files of a stack on this computer to its compose text.
  */
 export type CompareStackFile = { name: string, };
 
@@ -3221,6 +3221,11 @@ entries: Array<ListedFile>,
  * Number of all entries.
  */
 total: number, };
+
+/**
+ * Purpose of a file, which decides how much of it people see.
+ */
+export type FileRole = "compose" | "variables" | "secret";
 
 /**
  * File or folder in a [`FolderListing`].
@@ -6915,7 +6920,8 @@ mounts?: { [key in string]: MountClass }, };
 export type PlanPhase = "running" | "paused" | "aborted";
 
 /**
- * Plans a pasted or edited stack, and changes nothing.
+ * Plans a pasted or edited stack, and changes nothing. The plan of an edit lists only the mounts,
+ * access and notes that are new.
  */
 export type PlanStack = { name: string, draft: StackDraft, };
 
@@ -7299,7 +7305,7 @@ mounts?: { [key in string]: MountRecord },
  */
 home?: string, 
 /**
- * Compose text from which the project was made. A change of it alone restarts nothing.
+ * Compose text from which the project was made.
  */
 document?: ProjectDocument, 
 /**
@@ -7329,7 +7335,12 @@ parts: Array<string>,
 /**
  * `true` if the text has edits that were not saved to the file.
  */
-is_edited: boolean, };
+is_edited: boolean, 
+/**
+ * Number of texts that have changed values of secrets. Such a change shows in no other field,
+ * and needs a trial like any update.
+ */
+secret_changes: number, };
 
 /**
  * Network of a project, as under `networks` at the top of a compose file.
@@ -9592,16 +9603,16 @@ nodes: Array<string>, };
 /**
  * File that an import has looked for.
  */
-export type SourceFile = { kind: SourceKind, 
+export type SourceFile = { kind: FileRole, 
 /**
  * `None` for an optional file that does not exist.
  */
 text: string | null, };
 
 /**
- * Purpose of a file, which decides how much of it people see.
+ * Kind of discovery source.
  */
-export type SourceKind = "compose" | "variables" | "secret";
+export type SourceKind = "mdns" | "same_machine" | "address_book" | "address" | "dns" | "routing" | "join_key";
 
 /**
  * State of a discovery source, or of a single place that it searches.
