@@ -12,11 +12,11 @@ macro_rules! on_each_engine {
     };
 }
 
-mod mounts;
-mod editor;
-mod away;
-mod network;
-mod lifecycle;
-mod in_place;
-mod images;
 mod adopt;
+mod away;
+mod editor;
+mod images;
+mod in_place;
+mod lifecycle;
+mod mounts;
+mod network;

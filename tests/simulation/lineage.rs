@@ -301,7 +301,11 @@ fn rollback_with_data(world: &mut World, holder: usize) -> Command {
     replacement.fork = Some(before.version.position());
 
     let spec = Box::new(version("first"));
-    Command::RollBackWithData { spec, replacements: vec![(name, *replacement)] }
+    Command::RollBackWithData {
+        spec,
+        replacements: vec![(name, *replacement)],
+        secrets: Vec::new(),
+    }
 }
 
 /// Returns a world in which a successor has worked without clients and is off, and the machine of

@@ -53,6 +53,8 @@ mod name_leases;
 #[cfg(test)]
 mod names;
 #[cfg(test)]
+mod originals;
+#[cfg(test)]
 mod pairing;
 #[cfg(test)]
 mod placement;
@@ -91,6 +93,7 @@ mod sessions;
 #[cfg(test)]
 mod spares;
 #[cfg(test)]
+mod stack_leases;
 mod statements;
 #[cfg(test)]
 mod stories;

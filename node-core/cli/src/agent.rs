@@ -1,8 +1,10 @@
 //! Implements `covey agent`, and the commands for one agent.
 
 mod fields;
+mod images;
 mod log;
 pub(super) mod message;
+mod networks;
 mod open;
 mod services;
 mod show;
@@ -22,7 +24,7 @@ use covey_node::control::{
 use covey_os::clock;
 use covey_types::{
     Name, Wall,
-    agent::{AgentKind, AgentPhase, Port, Runtime},
+    agent::{AgentKind, AgentPhase, Port, Runtime, ServiceAction},
 };
 
 use super::{
@@ -63,14 +65,24 @@ pub(super) async fn everyday(client: &Client, out: &Out, verb: EverydayVerb) -> 
         away::confirm(client, out, name).await?;
     }
     match verb {
-        EverydayVerb::Start(args) => match args.existing_agent() {
-            Some(name) => resume(client, out, name, args.wait).await,
-            None => start(client, out, &args).await,
+        EverydayVerb::Start(args) => match (args.existing_agent(), &args.service) {
+            (Some(_), Some(service)) => {
+                services::act(client, out, args.name.as_slice(), service, ServiceAction::Start)
+                    .await
+            }
+            (Some(name), None) => resume(client, out, name, args.wait).await,
+            (None, _) => start(client, out, &args).await,
         },
-        EverydayVerb::Stop { names } => {
+        EverydayVerb::Stop { names, service: Some(service) } => {
+            services::act(client, out, &names, &service, ServiceAction::Stop).await
+        }
+        EverydayVerb::Restart { names, service: Some(service) } => {
+            services::act(client, out, &names, &service, ServiceAction::Restart).await
+        }
+        EverydayVerb::Stop { names, service: None } => {
             change_each(client, out, names, "stopping", |name| StopAgent { name }).await
         }
-        EverydayVerb::Restart { names } => {
+        EverydayVerb::Restart { names, service: None } => {
             change_each(client, out, names, "restarting", |name| RestartAgent { name }).await
         }
         EverydayVerb::Rm { names, force } => {

@@ -13,6 +13,7 @@ use covey_types::{Name, certificate::Role};
 use self::choices::{ROLES, choice};
 use super::{CliResult, client::Client, package};
 
+mod adopt;
 mod agent;
 mod alert;
 mod auction;
@@ -30,21 +31,25 @@ mod mcp;
 mod metric;
 mod model;
 mod model_key;
+mod mount;
 mod name;
 mod node;
 mod question;
+mod registry;
 mod reservation;
 mod schedule;
 mod secret;
 mod service;
 mod session;
 mod setting;
+mod stack_text;
 mod task;
 mod trace;
 mod workflow;
+pub(super) use adopt::{AdoptArgs, ReleaseArgs};
 pub(super) use agent::{
-    AgentVerb, BroadcastArgs, CallArgs, EverydayVerb, LogsArgs, MoveArgs, SetAgentArgs, StartArgs,
-    TopicVerb, UpdateTarget, UpdateVerb,
+    AgentVerb, BroadcastArgs, CallArgs, EverydayVerb, ImagesArgs, LogsArgs, MoveArgs, SetAgentArgs,
+    StartArgs, TopicVerb, UpdateTarget, UpdateVerb,
 };
 pub(super) use alert::{AlertArgs, AlertVerb};
 pub(super) use auction::{AccountArg, AuctionVerb, CreateArgs, LedgerFormat, LedgerVerb};
@@ -57,7 +62,7 @@ pub(super) use event::{AppendArgs, EventExportFormat, EventVerb, FilterArgs, Que
 pub(super) use exec::ExecArgs;
 pub(super) use guard::GuardVerb;
 pub(super) use https::{DeviceVerb, HttpsVerb};
-pub(super) use import::ImportArgs;
+pub(super) use import::{ImportArgs, ImportConsent};
 pub(super) use job::{JobArgs, JobVerb, MapArgs, MapVerb, RunArgs};
 pub(super) use mcp::{AssistantVerb, McpArgs, ScopeArgs};
 pub(super) use metric::{MetricVerb, WindowArgs, export_format};
@@ -68,12 +73,14 @@ pub(super) use node::{
     AskArgs, DrainArgs, JoinArgs, NodeArgs, NodeVerb, PortableChoice, RebalanceVerb, StoreVerb,
 };
 pub(super) use question::{QuestionArgs, QuestionVerb};
+pub(super) use registry::RegistryVerb;
 pub(super) use reservation::{OfferArgs, ReservationVerb};
 pub(super) use schedule::{ScheduleArgs, ScheduleVerb};
 pub(super) use secret::SecretVerb;
 pub(super) use service::ServiceVerb;
 pub(super) use session::{AskModelsArgs, SessionArgs, SessionVerb, SubjectArgs};
 pub(super) use setting::{ChangeArgs, IfArgs, SettingVerb};
+pub(super) use stack_text::{FileTransfer, StackTextVerb, TextSelector};
 pub(super) use task::{BalancerVerb, SubmitArgs, TaskVerb, parse_key};
 pub(super) use trace::TraceVerb;
 pub(super) use workflow::WorkflowVerb;
@@ -206,6 +213,20 @@ pub(super) enum Verb {
     Everyday(EverydayVerb),
     /// Import a compose file, Procfile or MCP configuration, or apply its changes
     Apply(ImportArgs),
+    /// List the stacks of Docker Compose, or take one over with its data
+    Adopt(AdoptArgs),
+    /// Hand a stack back to Docker Compose
+    Release(ReleaseArgs),
+    /// Print and edit the compose text of a stack
+    #[command(after_help = "Examples:
+  covey stack cat wiki
+  covey stack edit wiki
+  covey stack env wiki TAG=2.1
+  covey stack diff wiki          compares the stack with the file that it came from")]
+    Stack {
+        #[command(subcommand)]
+        verb: StackTextVerb,
+    },
     /// Print all agents and schedules as a file for `covey apply`
     #[command(
         after_help = "The file has no data and no values of secrets: see `covey data export`."
@@ -377,6 +398,11 @@ pub(super) enum Verb {
     Secret {
         #[command(subcommand)]
         verb: SecretVerb,
+    },
+    /// Logins for registries with private images
+    Registry {
+        #[command(subcommand)]
+        verb: RegistryVerb,
     },
     /// Certificates for HTTPS in your network; without a command, show them
     Https {

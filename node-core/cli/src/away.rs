@@ -15,8 +15,8 @@ pub(super) fn changed_agents(verb: &EverydayVerb) -> &[Name] {
         EverydayVerb::Start(args) if args.replace || args.existing_agent().is_some() => {
             args.name.as_slice()
         }
-        EverydayVerb::Stop { names }
-        | EverydayVerb::Restart { names }
+        EverydayVerb::Stop { names, .. }
+        | EverydayVerb::Restart { names, .. }
         | EverydayVerb::Rm { names, .. } => names,
         EverydayVerb::Move(args) => slice::from_ref(&args.name),
         EverydayVerb::Start(_)

@@ -1,8 +1,10 @@
 //! Implements `covey data`: snapshots of the data folders of agents.
 
+pub(crate) mod edits;
 pub(crate) mod leftovers;
+pub(crate) mod mounts;
 mod omissions;
-mod tables;
+pub(crate) mod tables;
 
 use std::path::{self, Path};
 
@@ -62,10 +64,12 @@ pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult
             let request = DiffData { name, from, to, limit: Some(MAX_LISTED_FILES) };
             show(client, out, &request, tables::changes).await
         }
+        DataVerb::Send { name } => edits::send(client, out, name).await,
         DataVerb::Discard { name, id } => {
             let text = format!("discarded {id} of {name}");
             client.change(out, &DiscardData { name, id }, &text).await
         }
+        DataVerb::Mounts { name, choice } => mounts::run(client, out, name, choice).await,
         DataVerb::Leftovers { verb } => leftovers::run(client, out, verb).await,
         DataVerb::AcceptLoss { name } => accept_loss(client, out, name).await,
         DataVerb::Export { folder, names } => export(client, out, &folder, names).await,
@@ -96,6 +100,7 @@ pub(super) async fn describe(client: &Client, out: &Out, name: &Name) -> CliResu
     };
     let names = node::names(client).await?;
     out.line(&format!("\n{}", tables::summary(data, &names, clock::wall())));
+    edits::print_originals(client, out, name).await?;
     let kinds = Some(vec!["data_restored".to_owned()]);
     let agent = Some(name.clone());
     let query = EventQuery { kinds, name: agent, ..EventQuery::default() };

@@ -1,7 +1,9 @@
 //! Implements `covey apply`, which makes the cluster equal a compose file, a Procfile, the MCP servers
 //! of an assistant or the running model servers, and `covey export`.
 
+mod adopt;
 mod running;
+pub(super) mod stack;
 #[cfg(test)]
 mod tests;
 mod text;
@@ -14,14 +16,16 @@ use std::{
 };
 
 use covey_import::{DEFAULT_FILES, ImportAction, ImportComparison, ImportOptions, ImportPlan};
-use covey_node::control::{CompareImport, ExportCluster, StartImport, to_json};
+use covey_node::control::{ClassifyImport, CompareImport, ExportCluster, StartImport, to_json};
 use covey_types::{Name, secret::SecretName};
 use serde_json::json;
 
+pub(super) use self::adopt::{adopt, release};
 use super::{
     CliError, CliResult,
     args::{ImportArgs, NodeSelector},
     client::{Client, MAX_TIMEOUT},
+    data::edits::PlannedEdits,
     out::Out,
 };
 
@@ -33,7 +37,7 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
     let environment = env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
         .collect();
-    let plan = if args.running {
+    let mut plan = if args.running {
         running::plan(&selector.client()?).await?
     } else {
         plan_from_files(args, environment).map_err(CliError::Usage)?
@@ -46,8 +50,13 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
         }
         client => client?,
     };
+
+    plan.choose_mounts(args.mount.clone());
+    let plan = client.request_within(&ClassifyImport { plan }, MAX_TIMEOUT).await?;
     let comparison = client.request(&CompareImport { plan: plan.clone() }).await?;
     let description = text::describe_comparison(&plan, &comparison, args.permissions.prune);
+    let edits = PlannedEdits::find(&client, out, &comparison).await;
+    let description = description + &edits.describe();
     if args.consent.plan {
         let mut json = to_json(&plan.without_secrets());
         if let Some(fields) = json.as_object_mut() {
@@ -65,7 +74,7 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
     let actions = [ImportAction::Add, ImportAction::Change, ImportAction::Replace];
     let count =
         remove.len() + actions.map(|action| comparison.names(action).len()).iter().sum::<usize>();
-    if count > 0 && !args.consent.yes {
+    if (count > 0 || !edits.is_empty()) && !args.consent.yes {
         if out.json || !io::stdin().is_terminal() {
             let text = "add `--yes` to apply the plan, or `--plan` to see the plan alone";
             return Err(CliError::Usage(text.to_owned()));
@@ -75,6 +84,13 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
             return Ok(());
         }
     }
+
+    // The files go first, because a trial that fails would take them back.
+    edits.send(&client, out).await?;
+    if count == 0 && !edits.is_empty() && !out.json {
+        return Ok(());
+    }
+
     let request =
         StartImport { plan, replace: Some(args.permissions.replace), remove: Some(remove) };
     apply(&client, out, &request, count).await
@@ -86,6 +102,10 @@ fn check(comparison: &ImportComparison, args: &ImportArgs) -> CliResult<()> {
     let reason = if comparison.steps.is_empty() {
         let reason = if args.running { running::NO_SERVER_MESSAGE } else { NO_SERVICE_MESSAGE };
         reason.to_owned()
+    } else if let Some(question) = comparison.steps.iter().find_map(|step| step.question.as_ref())
+        && !args.permissions.replace
+    {
+        format!("{question}; replace it with `--replace`, or start another stack with `--prefix`")
     } else if !taken_names.is_empty() && !args.permissions.replace {
         format!(
             "agents of these names exist: {}; replace them with `--replace`, or choose other names \
@@ -108,7 +128,9 @@ async fn apply(client: &Client, out: &Out, request: &StartImport, count: usize) 
     let mut outcomes = Vec::new();
     if count > 0 {
         out.note("applying; the node continues if this command is ended ...");
-        outcomes = client.request_within(request, MAX_TIMEOUT).await?;
+        let names: Vec<&Name> = request.plan.agents.iter().map(|agent| &agent.spec.name).collect();
+        let work = client.request_within(request, MAX_TIMEOUT);
+        outcomes = Box::pin(adopt::with_progress(client, out, &names, work)).await?;
     }
     let json = json!({ "plan": request.plan.without_secrets(), "outcomes": outcomes });
     out.result(&json, || text::describe_outcomes(&outcomes));
@@ -127,12 +149,14 @@ fn plan_from_files(
     let default_file = || DEFAULT_FILES.into_iter().map(PathBuf::from).find(|path| path.exists());
     let file = args.files.first().cloned().or_else(default_file);
     let file = file.ok_or("this folder has no compose file; name the file to apply")?;
+    let real_path = |path: &PathBuf| dunce::canonicalize(path).unwrap_or_else(|_| path.clone());
     let options = ImportOptions {
         environment,
         prefix: args.prefix.clone(),
         profiles: args.with_profile.clone(),
         plain: args.plain.clone(),
-        overrides: args.files.iter().skip(1).cloned().collect(),
+        overrides: args.files.iter().skip(1).map(real_path).collect(),
+        ..ImportOptions::default()
     };
     covey_import::plan_file(&file, &options).map_err(|error| error.message)
 }

@@ -36,6 +36,7 @@ mod out;
 mod package;
 mod pairing;
 mod question;
+mod registry;
 mod schedule;
 mod secret;
 mod service;
@@ -111,14 +112,17 @@ fn print_usage(error: &clap::Error, arguments: &[OsString]) -> ExitCode {
 async fn run(covey: Covey, out: &Out) -> CliResult<()> {
     let selector = covey.place;
     match covey.verb {
-        Verb::Everyday(EverydayVerb::Stop { names })
-        | Verb::Agent { verb: AgentVerb::Everyday(EverydayVerb::Stop { names }) }
+        Verb::Everyday(EverydayVerb::Stop { names, .. })
+        | Verb::Agent { verb: AgentVerb::Everyday(EverydayVerb::Stop { names, .. }) }
             if names.is_empty() =>
         {
             Err(CliError::Usage(NOTHING_TO_STOP.to_owned()))
         }
         Verb::Everyday(verb) => agent::everyday(&selector.client()?, out, verb).await,
         Verb::Apply(args) => import::run(&selector, out, &args).await,
+        Verb::Stack { verb } => Box::pin(import::stack::run(&selector.client()?, out, verb)).await,
+        Verb::Adopt(args) => Box::pin(import::adopt(&selector.client()?, out, &args)).await,
+        Verb::Release(args) => Box::pin(import::release(&selector.client()?, out, &args)).await,
         Verb::Export => import::export(&selector.client()?, out).await,
         Verb::Status { name: None } => node::status(&selector.client()?, out).await,
         Verb::Status { name: Some(name) } => agent::status(&selector.client()?, out, &name).await,
@@ -158,6 +162,7 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
             node::api(&selector.client()?, out, &command, &arguments).await
         }
         Verb::Secret { verb } => secret::run(&selector.client()?, out, verb).await,
+        Verb::Registry { verb } => registry::run(&selector.client()?, out, verb).await,
         Verb::Https { verb } => https::run(&selector.client()?, out, verb).await,
         Verb::Device { verb } => https::run_device(&selector.client()?, out, verb).await,
         Verb::Coordination { verb } => coordination::run(&selector.client()?, out, verb).await,

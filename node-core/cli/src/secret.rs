@@ -5,11 +5,7 @@ use std::io::{self, IsTerminal as _};
 use covey_core::secrets::SecretView;
 use covey_node::control::{ListSecrets, RemoveSecret, RevertSecret, SetSecret, ShareSecret};
 use covey_os::clock;
-use covey_types::{
-    Wall,
-    audience::Audience,
-    secret::SecretValue,
-};
+use covey_types::{Wall, audience::Audience, secret::SecretValue};
 
 use super::{
     CliError, CliResult,

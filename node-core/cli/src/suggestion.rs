@@ -69,7 +69,7 @@ const TIPS: &[(&str, &[&str], &str)] = &[
     ),
     (
         "",
-        &["up", "compose", "stack", "import"],
+        &["up", "compose", "import"],
         "`covey apply compose.yaml` starts the services of a compose file",
     ),
     (
@@ -95,7 +95,7 @@ const TIPS: &[(&str, &[&str], &str)] = &[
     (
         "",
         &["image", "images", "pull", "build"],
-        "`covey start NAME --image IMAGE` pulls an image and runs it",
+        "`covey start NAME --image IMAGE` pulls an image and runs it, and `covey agent images AGENT` shows its updates",
     ),
     ("", &["port", "ports"], "`covey url AGENT` prints the addresses of an agent"),
     (

@@ -25,6 +25,7 @@ mod hand_over;
 mod headline;
 mod health;
 mod home;
+mod images;
 mod input;
 mod invites;
 mod joining;
@@ -54,6 +55,7 @@ mod writes;
 
 pub use command::Command;
 pub use exposure::{Exposure, HeldCopy};
+pub use images::{ImageState, ImagesView, ServiceImageView, UndoView, WatchedImages};
 pub use input::Input;
 pub use machine::Node;
 pub use model_keys::{ModelKeyCommand, ModelKeyState};

@@ -48,6 +48,8 @@
 //!   its cause is known to last or a registry has refused the image.
 //! - **S16 Way back.** An agent that keeps crashing returns to its preferred node, or else to the
 //!   node on which it last ran well. Crashes never move it away from that node.
+//! - **S17 Lease first.** No node takes over a stack before the lease of its containers has ended,
+//!   even if their computer refuses connections. A node that returns in time keeps its stacks.
 //!
 //! # Not here
 //!
@@ -76,6 +78,8 @@ mod relations;
 mod replacement;
 mod requirements;
 mod rollout;
+mod shared_networks;
+mod stack_lease;
 mod start_failure;
 mod steward;
 mod takeover;
@@ -100,16 +104,17 @@ pub use holders::{ReportingNodes, status_of};
 pub use hosted_agent::{HostedAgent, MigrationStage, Successor, SuccessorStage};
 pub(crate) use lineage::discarded;
 pub use lineage::{DataGate, Lineage, data_record};
-pub use machine::{LocalView, Supervision, name_of, summary_of};
+pub use machine::{DetachReason, LocalView, StackLeases, Supervision, name_of, summary_of};
 pub use majority::{PartitionSide, PartitionTracker};
 pub use relations::Relations;
 pub(crate) use replacement::{has_lapsed, open_order, replacement_of};
 pub(crate) use requirements::unmet_of;
+pub(crate) use stack_lease::{holder_loss, lease_hold};
 pub use start_failure::exclusions_of;
 pub use steward::{NodeRating, PendingAssignments, TargetChoice};
 pub(crate) use tcp_ports::{is_first_on_computer, moves_by_hand_off};
-pub use update::TRIAL_TIME;
-pub(crate) use update::{Update, is_data_final, needs_restart};
+pub use update::{TRIAL_TIME, needs_restart};
+pub(crate) use update::{Update, is_data_final};
 pub(crate) use versions::{KnownVersion, overwritten_edit, versions_of};
 
 pub use crate::membership::Loss;

@@ -6,7 +6,9 @@ mod handoff;
 mod images;
 mod leftovers;
 mod measure;
+mod places;
 mod requirements;
+mod stacks;
 
 use std::{
     sync::{
@@ -31,7 +33,7 @@ use tokio::{
 };
 
 pub use self::measure::AgentMeasure;
-pub use self::requirements::{abandoned_folder, check_requirement, other_writer};
+pub use self::requirements::{abandoned_folder, check_requirement};
 use crate::{
     call::{LocalCall, LocalCallError},
     config::HostConfig,
@@ -131,6 +133,14 @@ impl Host {
     #[must_use]
     pub fn container_networks(&self) -> watch::Receiver<ContainerNetworks> {
         self.inner.container_networks.subscribe()
+    }
+
+    /// Keeps `ports` equal to the TCP ports that the containers of this computer need; never returns.
+    pub async fn follow_container_ports(
+        &self,
+        ports: &watch::Sender<Option<std::collections::BTreeSet<u16>>>,
+    ) {
+        crate::runtime::container::published_ports::follow(&self.inner.programs.home, ports).await;
     }
 
     /// Extends the lease of an exclusive agent's program to `until`, in time since the machine
@@ -245,13 +255,17 @@ impl Host {
         }
     }
 
-    /// Rejects new agents, stops all running ones, and kills the rest at `deadline`.
+    /// Rejects new agents, stops all running ones, and kills the rest at `deadline`. The containers
+    /// of stacks keep running, unless their stop has begun.
     ///
     /// [`HostEvent`]s are still emitted; the caller need not receive them meanwhile.
     pub async fn stop_all(&self, deadline: Instant) {
         self.inner.closed.store(true, Ordering::Release);
         let grace = deadline.saturating_duration_since(Instant::now()).saturating_sub(KILL_TIMEOUT);
-        self.table.all().iter().for_each(|agent| agent.instance.stop(grace));
+        for agent in self.table.all() {
+            agent.instance.detach();
+            agent.instance.stop(grace);
+        }
         if timeout_at(deadline, self.wait_until_empty()).await.is_err() {
             self.table.all().iter().for_each(|agent| agent.instance.kill(ExitReason::Stopped));
             let kill_deadline = Instant::now() + KILL_TIMEOUT;

@@ -407,7 +407,8 @@ mod unix {
         let mut engine = UnixStream::connect(socket)?;
         engine.set_read_timeout(Some(TIMEOUT))?;
         let head = "Host: localhost\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
-        engine.write_all(format!("POST /containers/{name}/{action} HTTP/1.1\r\n{head}").as_bytes())?;
+        engine
+            .write_all(format!("POST /containers/{name}/{action} HTTP/1.1\r\n{head}").as_bytes())?;
         engine.read_exact(&mut [0])
     }
 

@@ -16,6 +16,8 @@
 //!   they were made.
 //! - **H3 Apart.** An agent that is slow, full or dead delays no call to another agent.
 //! - **H4 No orphans.** Agents die with their node, even if the node is killed.
+//! - **H5 Open under containers.** Stacks are exempt from H1 and H4: their containers may pass to the
+//!   next instance. Their data folder stays open until the engine has confirmed their end.
 //!
 //! # Not here
 //!
@@ -53,11 +55,12 @@ mod sampler;
 mod sandbox;
 pub mod sharded;
 
-pub use agents::{AgentMeasure, Host, abandoned_folder, check_requirement, other_writer};
+pub use agents::{AgentMeasure, Host, abandoned_folder, check_requirement};
 pub use call::{LocalCall, LocalCallError};
 pub use certificate::CertificateError;
 pub use config::HostConfig;
 pub use container_network::{ContainerNetwork, ContainerNetworks};
+pub use covey_content::{CopyProgress, PathKind, PathProbe};
 pub use event::HostEvent;
 pub use exec::ExecStreams;
 pub use guard::{GuardProgram, guard_main};
@@ -70,5 +73,14 @@ pub use node_api::{
     AgentIdentity, AgentSecrets, FetchError, HostQuestion, NodeApi, NodeApiError, NodeApiResult,
 };
 pub use requirement_check::RequirementCheck;
+pub use runtime::container::image::{ImageError, ImageStore, LoginCheck, RegistryLogin};
+pub use runtime::container::mount_survey::{
+    MountSurvey, SurveyedContainer, SurveyedMount, SurveyedVolume,
+};
+pub use runtime::container::{
+    compose::{ComposeEngine, ComposeProject, OldContainer},
+    writers::{WriterScope, other_writer},
+};
+pub use runtime::folders::PlaceGrant;
 pub use sampler::{MachineMeasure, SampleError, Sampler};
 pub use sandbox::can_confine;

@@ -45,6 +45,7 @@ pub(crate) mod preflight;
 pub(crate) mod process;
 pub(crate) mod program;
 pub(crate) mod programs;
+pub(crate) mod stack_table;
 pub(crate) mod starting;
 pub(crate) mod supervisor;
 pub(crate) mod table;

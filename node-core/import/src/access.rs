@@ -90,7 +90,8 @@ pub(crate) fn derive(
         let is_low = number.is_some_and(|number| number < 1_024 && spec.binds(number));
         let number = number.filter(|_| !is_low).map(|number| format!("localhost:{number}"));
         let addresses = name.into_iter().chain(number).collect::<Vec<_>>();
-        let unnumbered = (addresses.is_empty() && !is_low).then(|| format!("a free port for {}", port.name));
+        let unnumbered =
+            (addresses.is_empty() && !is_low).then(|| format!("a free port for {}", port.name));
         let is_on_lan = port.reach == PortReach::Lan;
         let addresses = addresses.into_iter().chain(unnumbered);
         access.extend(addresses.map(|address| ImportAccess::Port { address, is_on_lan }));
@@ -206,7 +207,9 @@ fn runtime_access(runtime: &Runtime) -> Vec<ImportAccess> {
         let source = parts.next().unwrap_or_default().to_owned();
         let is_writable = !parts.nth(1).unwrap_or_default().split(',').any(|option| option == "ro");
         if SystemPath::of(&source) == Some(SystemPath::Engine) {
-            ImportAccess::Privilege { name: format!("root access to its computer, through {source}") }
+            ImportAccess::Privilege {
+                name: format!("root access to its computer, through {source}"),
+            }
         } else if source.starts_with('/') {
             ImportAccess::Path { path: source, is_writable }
         } else {
@@ -244,7 +247,9 @@ fn privileges(service: &ProjectService) -> Vec<String> {
         .chain(rights.cap_add.iter().map(|name| format!("the capability {name}")))
         .chain(rights.security_opt.iter().map(|name| format!("the security option {name:.60}")))
         .chain(service.privileged_options().map(|(field, _)| format!("the engine setting {field}")))
-        .chain(service.bindings.iter().map(|binding| format!("publishes {binding} on its computer")))
+        .chain(
+            service.bindings.iter().map(|binding| format!("publishes {binding} on its computer")),
+        )
         .collect()
 }
 
@@ -263,5 +268,14 @@ fn command_lines(runtime: &Runtime) -> Vec<String> {
         if is_bare { word.clone() } else { format!("'{word}'") }
     };
     let commands = commands.iter().filter(|words| !words.is_empty());
-    commands.map(|words| words.iter().skip_while(|word| word.is_empty()).map(quoted).collect::<Vec<_>>().join(" ")).collect()
+    commands
+        .map(|words| {
+            words
+                .iter()
+                .skip_while(|word| word.is_empty())
+                .map(quoted)
+                .collect::<Vec<_>>()
+                .join(" ")
+        })
+        .collect()
 }

@@ -1,9 +1,11 @@
 //! Comparison of a plan with a cluster: the steps that make the cluster equal the file.
 
+mod text;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
-    Name,
+    Name, NodeId,
     agent::{
         AgentSpec, Port, PortProtocol, Runtime,
         difference::{self, FieldChange},
@@ -17,6 +19,7 @@ use ts_rs::TS;
 use crate::{
     plan::{ImportPlan, ImportScope, ImportedAgent, ORIGIN_FIELD},
     schedule::ImportedSchedule,
+    stack::{FileDiff, StackSources},
 };
 
 /// Parts of a cluster that a file describes or names.
@@ -28,6 +31,10 @@ pub struct ClusterContents {
     pub computers: Vec<String>,
     /// All secrets, with the values of those that are needed and that this node can read.
     pub secrets: BTreeMap<SecretName, Option<SecretValue>>,
+    /// Compose texts of the stacks that are needed and that this node can read.
+    pub texts: BTreeMap<Name, StackSources>,
+    /// Node that compares, and has the file.
+    pub node: Option<NodeId>,
 }
 
 /// Agent of a cluster.
@@ -57,10 +64,14 @@ pub struct ImportStep {
     pub name: Name,
     pub subject: ImportSubject,
     pub action: ImportAction,
-    /// Fields that differ. A secret appears without its values.
+    /// Fields that differ, except those that `diffs` explains. A secret appears without its values.
     pub changes: Vec<FieldChange>,
     /// `true` if the existing agent has a data folder.
     pub has_data: bool,
+    /// Differences of the compose text of a stack.
+    pub diffs: Vec<FileDiff>,
+    /// Reason why the text of a stack replaces the present one only with consent.
+    pub question: Option<String>,
 }
 
 /// Subject of a step.
@@ -114,8 +125,18 @@ impl ClusterContents {
             let old_port = old.ports.iter().find(|old_port| old_port.name == port.name);
             port.number = port.number.or(old_port.and_then(Port::tcp_number));
         }
+        if let (Some(new), Some(present)) = (spec.document(), old.document())
+            && new.parts.is_empty()
+            && new.file == present.file
+        {
+            spec.set_document(Some(present.clone()));
+        }
         spec.inherit_data_folder(old);
-        spec.runtime.fill_digests(&old.runtime.digests());
+        if let (Runtime::Project(new), Runtime::Project(old)) = (&mut spec.runtime, &old.runtime) {
+            new.inherit_mounts(old);
+        }
+        spec.inherit_containers(old);
+        spec.runtime.inherit_images(&old.runtime);
         spec
     }
 
@@ -134,7 +155,14 @@ impl ClusterContents {
                 && !plan.agents.iter().any(|agent| agent.supplies(name))
         };
         let missing_secrets = needed.into_iter().filter(|name| is_missing(name)).cloned().collect();
-        let obstacles = [self.unknown_computers(plan), self.taken_ports(plan)].concat();
+        let of_mounts = plan.agents.iter().flat_map(ImportedAgent::mount_obstacles).collect();
+        let obstacles = [
+            self.unknown_computers(plan),
+            of_mounts,
+            self.text_obstacles(plan),
+            self.taken_ports(plan),
+        ]
+        .concat();
         ImportComparison { steps, obstacles, missing_secrets }
     }
 
@@ -142,8 +170,8 @@ impl ClusterContents {
         let step = |action| ImportStep::new(&agent.spec.name, ImportSubject::Agent, action);
         let Some(old) = self.agent(&agent.spec.name) else { return step(ImportAction::Add) };
         let mut changes = difference::between(&old.spec, &self.complete(&agent.spec));
-        let volumes = data_volumes(&agent.spec);
-        for volume in data_volumes(&old.spec).difference(&volumes) {
+        let volumes = own_volumes(&agent.spec);
+        for volume in own_volumes(&old.spec).difference(&volumes) {
             let after = "no service gets its data any more";
             changes.push(change(&format!("volume {volume}"), Some("in use"), Some(after)));
         }
@@ -168,7 +196,9 @@ impl ClusterContents {
         } else {
             ImportAction::Replace
         };
-        ImportStep { changes, has_data: old.spec.data.is_some(), ..step(action) }
+        let mut step = ImportStep { changes, has_data: old.spec.data.is_some(), ..step(action) };
+        self.compare_text(agent, &mut step);
+        step
     }
 
     fn schedule_step(&self, schedule: &ImportedSchedule) -> ImportStep {
@@ -223,14 +253,15 @@ impl ClusterContents {
         let is_planned = |name: &Name| plan.agents.iter().any(|agent| agent.spec.name == *name);
         let mut owners = BTreeMap::new();
         for agent in self.agents.iter().filter(|agent| !is_planned(&agent.spec.name)) {
-            owners
-                .extend(numbers(&agent.spec).into_iter().map(|number| (number, &agent.spec.name)));
+            owners.extend(numbers(&agent.spec).into_iter().map(|number| (number, &agent.spec)));
         }
         let mut obstacles = Vec::new();
         for ImportedAgent { spec, .. } in &plan.agents {
             for number in numbers(spec) {
-                if let Some(owner) = owners.insert(number, &spec.name) {
-                    let name = &spec.name;
+                if let Some(owner) = owners.insert(number, spec)
+                    && !spec.may_share_port(owner, number)
+                {
+                    let (name, owner) = (&spec.name, &owner.name);
                     obstacles.push(format!(
                         "{name}: port {number} belongs to {owner}; publish a different one"
                     ));
@@ -252,7 +283,15 @@ impl ImportComparison {
 
 impl ImportStep {
     fn new(name: &Name, subject: ImportSubject, action: ImportAction) -> Self {
-        Self { name: name.clone(), subject, action, changes: Vec::new(), has_data: false }
+        Self {
+            name: name.clone(),
+            subject,
+            action,
+            changes: Vec::new(),
+            has_data: false,
+            diffs: Vec::new(),
+            question: None,
+        }
     }
 }
 
@@ -278,10 +317,13 @@ impl ImportScope {
     }
 }
 
-/// Returns the volumes in the data folder of a project; none for other agents.
-fn data_volumes(spec: &AgentSpec) -> BTreeSet<&str> {
+/// Returns the named volumes that a project owns; none for other agents.
+fn own_volumes(spec: &AgentSpec) -> BTreeSet<&str> {
     if let Runtime::Project(project) = &spec.runtime {
-        project.data_volumes()
+        let sources = project.mount_sources().into_iter();
+        sources
+            .filter(|it| !it.starts_with('/') && !project.external_volumes.contains(*it))
+            .collect()
     } else {
         BTreeSet::new()
     }

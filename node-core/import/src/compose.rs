@@ -1,11 +1,13 @@
 //! Compose files: the services become one project, and `x-covey` adds agents and schedules.
 
+mod configs;
 mod environment;
 mod health;
 mod keys;
 mod load;
 mod merge;
 mod network;
+mod options;
 mod ports;
 mod resources;
 mod service;
@@ -18,7 +20,7 @@ use std::collections::BTreeSet;
 
 use covey_types::{
     Name,
-    agent::{Mount, PlacementStrategy, Project},
+    agent::{Mount, PlacementStrategy, Project, SystemPath},
 };
 
 use crate::{
@@ -28,14 +30,12 @@ use crate::{
         ImportNeed, ImportNoteKind, ImportNotes, ImportPlan, ImportScope, ImportedAgent, agent_name,
     },
     source::{ImportError, ImportSource},
+    stack::StackSources,
     variables::Variables,
     yaml::Yaml,
 };
 pub use load::DEFAULT_FILES;
 use service::{ProjectParts, ServiceReader};
-
-/// Files that every computer has, so that their use ties a project to no computer.
-const COMMON_FILES: [&str; 2] = ["/etc/localtime", "/etc/timezone"];
 
 /// Returns the plan for a compose file.
 pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, ImportError> {
@@ -44,6 +44,7 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, ImportError>
     read(source, &mut variables).map_err(|message| ImportError {
         message,
         variables: variables.unset().map(str::to_owned).collect(),
+        unreadable: None,
     })
 }
 
@@ -57,10 +58,10 @@ fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPl
         let note = format!("{} is merged into the file, as by Compose", path.display());
         notes.add(ImportNoteKind::Changed, None, note);
     }
-    for (key, _) in root.pairs().iter().filter(|(key, _)| !keys::is_top_level(key)) {
-        notes.add(ImportNoteKind::NotTakenOver, None, format!("{key}: {}", keys::reason(key)));
+    if let Some((key, _)) = root.pairs().iter().find(|(key, _)| !keys::is_top_level(key)) {
+        return Err(keys::refusal(key));
     }
-    let compose_name = project_name(source, &root, variables);
+    let compose_name = project_name(source, &root, variables)?;
     let name = agent_name(source.options.prefix.as_ref(), &compose_name)?;
     let extension = Extension::read(&root)?;
     let services = active_services(source, &root, variables, &mut notes);
@@ -76,12 +77,15 @@ fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPl
     for (service, value) in services {
         reader.service(service, value).map_err(|error| format!("{service}: {error}"))?;
     }
+    let mount_choices = reader.mount_choices(&extension.mounts)?;
     let parts = reader.parts;
     let plain = &source.options.plain;
     let origins = VariableOrigins { references: variables, sources: [].into(), plain };
     let mut agents = Vec::new();
     if !parts.project.services.is_empty() {
-        agents.push(project_agent(&name, parts, &extension, &origins, &mut notes)?);
+        let stack = project_agent(&name, parts, &extension, &origins, &mut notes)?;
+        let stack = ImportedAgent { mount_choices, ..stack };
+        agents.push(stack.with_sources(StackSources::of(source, variables)));
     } else if extension.has_project() && root.pairs_of("services").is_empty() {
         return Err("x-covey: `project` needs `services`".to_owned());
     }
@@ -138,7 +142,7 @@ fn project_agent(
     origins: &VariableOrigins<'_>,
     notes: &mut ImportNotes,
 ) -> Result<ImportedAgent, String> {
-    let ProjectParts { mut project, ports, placement, variables, secrets, taken_over } = parts;
+    let ProjectParts { mut project, ports, placement, variables, secrets, taken_over, .. } = parts;
     let names: BTreeSet<String> = project.services.keys().cloned().collect();
     for (service, value) in &mut project.services {
         for (on, _) in value.depends_on.extract_if(.., |on, _| !names.contains(on)) {
@@ -147,13 +151,14 @@ fn project_agent(
         }
         // Compose keeps a stopped container, and with it the files outside of its volumes.
         let holds_data =
-            |mount: Mount<'_>| !mount.is_read_only && !COMMON_FILES.contains(&mount.source);
+            |mount: Mount<'_>| !mount.is_read_only && SystemPath::of(mount.source).is_none();
         if !value.volumes.iter().any(|text| holds_data(Mount::parse(text))) {
             let note = "files outside of the image's volumes are set aside at each stop";
             notes.add(ImportNoteKind::Changed, Some(service), note.to_owned());
         }
     }
     let ties = ties_to_computer(&project);
+    project.updates = extension.update_policy()?;
     let mut spec = project.into_spec(name.clone(), ports);
     spec.placement = placement;
     if !ties.is_empty() && !extension.project(&spec)?.spec.placement.shared_folders {
@@ -161,10 +166,14 @@ fn project_agent(
     }
     let mut agent = ImportedAgent { secrets, taken_over, ..extension.project(&spec)? };
     if !ties.is_empty() {
-        let place =
-            if agent.is_pinned() { "stays on one computer" } else { "needs on each computer" };
+        let place = if agent.spec.placement.strategy == PlacementStrategy::Pinned {
+            "stays on one computer"
+        } else {
+            "needs on each computer"
+        };
         notes.add(ImportNoteKind::Changed, None, format!("{name} {place}: {}", ties.join(", ")));
     }
+    network::separate_replicas(&mut agent.spec);
     access::derive(&mut agent, origins, notes)?;
     for variable in variables {
         if !agent.access.contains(&variable) {
@@ -174,28 +183,35 @@ fn project_agent(
     Ok(agent)
 }
 
-/// Returns the folders, devices and volumes that tie a project to a computer.
+/// Returns all that ties a project to a computer, whatever the classes of its mounts.
 fn ties_to_computer(project: &Project) -> Vec<String> {
-    let paths = project.node_paths().filter(|path| !COMMON_FILES.contains(path));
-    let volumes = project.external_volumes.iter().map(|name| format!("the volume {name}"));
+    let is_tie = |path: &&str| SystemPath::of(path).is_some_and(|kind| kind != SystemPath::Common);
+    let paths = project.node_paths().filter(is_tie);
     let privileges = || project.services.values().map(|service| &service.privileges);
     let devices = privileges().flat_map(|privileges| &privileges.devices);
     let named_devices = devices.filter(|device| !device.starts_with('/')).cloned();
     let gpu = privileges().any(|privileges| privileges.gpus.is_some()).then(|| "a GPU".to_owned());
-    let ties = paths.map(str::to_owned).chain(volumes).chain(named_devices).chain(gpu);
+    let ties =
+        paths.map(str::to_owned).chain(named_devices).chain(gpu).chain(project.network_ties());
     let mut seen = BTreeSet::new();
     ties.filter(|tie| seen.insert(tie.clone())).collect()
 }
 
-/// Returns the name of the project in Compose: the stated one, or that of the file's folder. Without
-/// a folder, the first service gives the name.
-fn project_name(source: &ImportSource<'_>, root: &Yaml, variables: &Variables) -> String {
+/// Returns the name of the project in Compose: the stated one, or that of the file's folder.
+fn project_name(
+    source: &ImportSource<'_>,
+    root: &Yaml,
+    variables: &Variables,
+) -> Result<String, String> {
     let stated = variables.get("COMPOSE_PROJECT_NAME").filter(|name| !name.is_empty());
     let folder = source.folder.as_ref().and_then(|folder| folder.file_name()?.to_str());
-    let first_service = root.pairs_of("services").first().map(|(name, _)| name.as_str());
-    let name = stated.or(root.text_of("name")).or(folder).or(first_service).unwrap_or_default();
-    let mut name = name.to_lowercase();
+    let name = source.options.name.as_deref().or(stated).or(root.text_of("name")).or(folder);
+    if name.is_none() && !root.pairs_of("services").is_empty() {
+        return Err("the stack needs a name: add a line such as `name: wiki`".to_owned());
+    }
+
+    let mut name = name.unwrap_or_default().to_lowercase();
     name.retain(|c| c.is_ascii_alphanumeric() || "_-".contains(c));
     let name = name.trim_start_matches(['_', '-']);
-    if name.is_empty() { "compose".to_owned() } else { name.to_owned() }
+    Ok(if name.is_empty() { "compose" } else { name }.to_owned())
 }

@@ -2,6 +2,9 @@
 //!
 //! Agents have the fields of their specification, so this module names none of them.
 
+use std::collections::BTreeMap;
+
+use covey_types::agent::image::{UpdateMode, UpdatePolicy};
 use covey_types::{Name, agent::AgentSpec};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::{Map, Value};
@@ -25,8 +28,14 @@ pub(crate) struct Extension {
     scope: Option<String>,
     /// Fields of the agent that runs the services.
     project: Map<String, Value>,
+    /// Reaction to newer images of the services.
+    updates: Option<UpdateMode>,
+    /// Places that an automatic update may change, although no rollback restores them.
+    update_without_rollback: Vec<String>,
     agents: Map<String, Value>,
     schedules: Map<String, Value>,
+    /// Classes of mounts, by their source as the file states it.
+    pub(crate) mounts: BTreeMap<String, String>,
 }
 
 impl Extension {
@@ -43,7 +52,19 @@ impl Extension {
 
     /// Returns `true` if the extension states fields of the project.
     pub(crate) fn has_project(&self) -> bool {
-        !self.project.is_empty()
+        !self.project.is_empty() || self.updates.is_some()
+    }
+
+    /// Returns the stated reaction to newer images.
+    pub(crate) fn update_policy(&self) -> Result<Option<UpdatePolicy>, String> {
+        let without_rollback = self.update_without_rollback.clone();
+        if self.updates != Some(UpdateMode::Automatic) && !without_rollback.is_empty() {
+            return Err("x-covey: `update_without_rollback` needs `updates: automatic`".to_owned());
+        }
+        if let Some(path) = without_rollback.iter().find(|path| path.starts_with("./")) {
+            return Err(format!("x-covey: update_without_rollback: write {path} as a full path"));
+        }
+        Ok(self.updates.map(|mode| UpdatePolicy { mode, without_rollback }))
     }
 
     /// Returns the scope of the file whose project has the name `project`.

@@ -9,36 +9,44 @@
 //! The start of the agents and the display of a plan: `covey_node`, `covey_cli` and the panel.
 
 mod access;
+mod adoption;
 mod assistant;
 mod compare;
 mod compose;
 mod credential;
 mod export;
 mod extension;
+mod files;
 mod format;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
+mod mounts;
 mod plain_text;
 mod plan;
 mod procfile;
 mod schedule;
 mod source;
+mod stack;
 #[cfg(test)]
 mod tests;
 mod variables;
 mod yaml;
 
+pub use adoption::ComposeOrigin;
 pub use compare::{
     ClusterContents, ExistingAgent, ImportAction, ImportComparison, ImportStep, ImportSubject,
 };
 pub use compose::DEFAULT_FILES;
 pub use export::ClusterFile;
+pub use files::{DiskAccess, FileRole, SourceFile};
 pub use format::{FileFormat, plan_file, plan_text};
+pub use mounts::{ComputerFacts, MountFacts, MountKind, OtherMount, PlannedMount};
 pub use plain_text::PlainPasswords;
 pub use plan::{
-    ImportAccess, ImportNeed, ImportNote, ImportNoteKind, ImportNotes, ImportPlan, ImportScope,
-    ImportedAgent, ImportedSecret, SERVER_START_MS, http_address,
+    Adoption, ImportAccess, ImportNeed, ImportNote, ImportNoteKind, ImportNotes, ImportPlan,
+    ImportScope, ImportedAgent, ImportedSecret, SERVER_START_MS, WrittenFiles, http_address,
 };
 pub use schedule::{ImportedSchedule, ImportedTask};
 pub use source::{ImportError, ImportOptions};
+pub use stack::{DiffLine, DiffLineKind, FileDiff, StackFile, StackSources, StackVariable};
 pub use yaml::Yaml;

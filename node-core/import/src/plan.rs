@@ -1,16 +1,24 @@
 //! Plan of an import: the agents, and their differences from the file.
 
-use std::{collections::BTreeSet, time::Duration};
+mod adoption;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
 
 use covey_types::{
     Name,
-    agent::{AgentExit, AgentPhase, AgentSpec, UnprotectedPlace},
+    agent::{
+        AgentExit, AgentPhase, AgentSpec, MountClass, ProjectDocument, Runtime, UnprotectedPlace,
+    },
     secret::{SecretName, SecretValue},
 };
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::schedule::ImportedSchedule;
+pub use self::adoption::{Adoption, WrittenFiles};
+use crate::{mounts::PlannedMount, schedule::ImportedSchedule, stack::StackSources};
 
 /// Timeout for the start of a program with a port, in milliseconds: servers load data first.
 pub const SERVER_START_MS: u64 = 60_000;
@@ -60,6 +68,20 @@ pub struct ImportedAgent {
     pub access: Vec<ImportAccess>,
     /// Secrets that the import sets before the first agent starts.
     pub secrets: Vec<ImportedSecret>,
+    /// Classes that a person has chosen for mounts, by source.
+    #[serde(default)]
+    pub mount_choices: BTreeMap<String, MountClass>,
+    /// Mounts of a stack; empty until a node has classified them.
+    #[serde(default)]
+    pub mounts: Vec<PlannedMount>,
+    /// Compose text of a stack, which the import stores.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub sources: Option<StackSources>,
+    /// Project of Compose that the stack takes over.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub adoption: Option<Adoption>,
 }
 
 /// Variable of a file as a secret.
@@ -135,16 +157,14 @@ pub enum ImportNoteKind {
 pub enum ImportNeed {
     /// Variable without a value.
     Variable { name: String },
-    /// Secret that an agent uses; Compose reads the value from `file`.
-    Secret { name: SecretName, file: Option<String> },
+    /// Secret that an agent uses.
+    Secret { name: SecretName },
     /// Folder of a volume that does not exist.
     Folder { path: String },
     /// Profile that includes the service.
     Profile { name: String },
     /// Image that has to be built.
     Image { name: String },
-    /// End of the containers of Compose, which use the same files.
-    ComposeDown,
 }
 
 impl ImportedAgent {
@@ -163,9 +183,29 @@ impl ImportedAgent {
             after: Vec::new(),
             ends_first: false,
             taken_over: BTreeSet::new(),
+            adoption: None,
             access: Vec::new(),
             secrets: Vec::new(),
+            mount_choices: BTreeMap::new(),
+            mounts: Vec::new(),
+            sources: None,
         }
+    }
+
+    /// Returns the stack with its compose text.
+    pub(crate) fn with_sources(mut self, sources: Option<StackSources>) -> Self {
+        self.spec.set_document(sources.as_ref().map(|sources| ProjectDocument {
+            file: Some(sources.file.display().to_string()),
+            ..ProjectDocument::default()
+        }));
+        Self { sources, ..self }
+    }
+
+    /// Returns `true` for a stack whose mounts get classes. Replicas would need folders of their own.
+    #[must_use]
+    pub fn has_mount_classes(&self) -> bool {
+        matches!(&self.spec.runtime, Runtime::Project(project) if project.compose_name.is_some())
+            && self.spec.replica_count() == 1
     }
 
     /// Returns `true` if the import sets the secret `name` for this agent.
@@ -217,7 +257,7 @@ impl ImportPlan {
             agents.push(unsorted.remove(next));
         }
 
-        for agent in &agents {
+        for agent in agents.iter().filter(|agent| !agent.has_mount_classes()) {
             if let Some(places) = UnprotectedPlace::list(&agent.spec.unprotected_places()) {
                 let note = format!(
                     "back up {places} yourself: no snapshot, export or rollback includes these files"
@@ -242,7 +282,22 @@ impl ImportPlan {
         Ok(Self { scope, ..self })
     }
 
-    /// Returns the folders of volumes that do not exist.
+    /// Adds the classes that a person has chosen. They take precedence over those of the file.
+    pub fn choose_mounts(&mut self, choices: impl IntoIterator<Item = (String, MountClass)>) {
+        for (source, class) in choices {
+            // An unknown source goes to the first agent, which reports it as an obstacle.
+            let mounts_it = |agent: &ImportedAgent| {
+                matches!(&agent.spec.runtime, Runtime::Project(project)
+                    if project.mount_sources().contains(source.as_str()))
+            };
+            let index = self.agents.iter().position(mounts_it).unwrap_or(0);
+            if let Some(agent) = self.agents.get_mut(index) {
+                agent.mount_choices.insert(source, class);
+            }
+        }
+    }
+
+    /// Returns the folders of mounts that do not exist, except data, which its grant creates.
     #[must_use]
     pub fn missing_folders(&self) -> Vec<String> {
         let path = |note: &ImportNote| {
@@ -252,18 +307,33 @@ impl ImportPlan {
                 None
             }
         };
-        self.notes.0.iter().filter_map(path).collect()
+        let is_data = |path: &String| {
+            let mut mounts = self.agents.iter().flat_map(|agent| &agent.mounts);
+            mounts.any(|mount| mount.source == *path && mount.class == MountClass::Data)
+        };
+        self.notes.0.iter().filter_map(path).filter(|path| !is_data(path)).collect()
     }
 
-    /// Returns the plan without the values of its secrets, for output.
+    /// Returns the plan without the values of its secrets and without its text, for output.
     #[must_use]
     pub fn without_secrets(&self) -> Self {
-        let agent = |agent: &ImportedAgent| ImportedAgent { secrets: Vec::new(), ..agent.clone() };
+        let agent = |agent: &ImportedAgent| ImportedAgent {
+            secrets: Vec::new(),
+            sources: None,
+            ..agent.clone()
+        };
         Self { agents: self.agents.iter().map(agent).collect(), ..self.clone() }
     }
 }
 
 impl ImportNotes {
+    /// Removes the note that the missing `folder` is created, so that it stays missing.
+    pub fn remove_folder(&mut self, folder: &str) {
+        self.0.retain(
+            |note| !matches!(&note.need, Some(ImportNeed::Folder { path }) if path == folder),
+        );
+    }
+
     /// Adds a note about a service, or about the whole file.
     pub(crate) fn add(&mut self, kind: ImportNoteKind, service: Option<&str>, text: String) {
         self.push(kind, service, text, None);

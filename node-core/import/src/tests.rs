@@ -125,9 +125,9 @@ fn format_is_recognized_by_name_and_keys() {
 #[test]
 fn text_that_needs_its_folder_is_refused() {
     for (name, text) in [
-        ("compose.yaml", "services: { a: { image: x, volumes: ['./data:/data'] } }"),
-        ("compose.yaml", "services: { a: { image: x, env_file: a.env } }"),
-        ("compose.yaml", "services: { a: { build: . } }"),
+        ("compose.yaml", "name: a\nservices: { a: { image: x, volumes: ['./data:/data'] } }"),
+        ("compose.yaml", "name: a\nservices: { a: { image: x, env_file: a.env } }"),
+        ("compose.yaml", "name: a\nservices: { a: { build: . } }"),
         ("Procfile", "web: serve"),
         ("mcp.json", r#"{ "servers": { "a": { "command": "files", "args": ["."] } } }"#),
     ] {
@@ -170,7 +170,9 @@ fn second_apply_changes_nothing_whatever_the_cluster_has_chosen() {
     let mut cluster = cluster_of(&plan);
     let ExistingAgent { spec, on, .. } = &mut cluster.agents[0];
     spec.ports[0].number = Some(20_001);
-    spec.runtime.fill_digests(&[("x".to_owned(), format!("sha256:{}", "0".repeat(64)))].into());
+    let mut images = spec.runtime.images();
+    images.values_mut().for_each(|image| image.digest = Some(format!("sha256:{}", "0".repeat(64))));
+    spec.runtime.fill_pins(&images);
     *on = Some("desk".to_owned());
 
     assert_eq!(summary(&cluster.compare(&plan)), ["Keep db"]);
@@ -415,7 +417,8 @@ fn variables_of_an_assistant_become_secrets() {
 }
 
 fn compose(text: &str, options: &ImportOptions) -> Result<ImportPlan, ImportError> {
-    plan_text(Path::new("compose.yaml"), text.to_owned(), options)
+    let name = if text.trim_start().starts_with("name:") { "" } else { "name: db\n" };
+    plan_text(Path::new("compose.yaml"), format!("{name}{text}"), options)
 }
 
 /// Returns an empty cluster after `plan` was applied.
@@ -425,11 +428,14 @@ pub(crate) fn cluster_of(plan: &ImportPlan) -> ClusterContents {
         on: agent.on.clone(),
         is_stopped: agent.is_stopped,
     };
+    let text = |agent: &ImportedAgent| Some((agent.spec.name.clone(), agent.sources.clone()?));
     let secrets = plan.agents.iter().flat_map(|agent| agent.secrets.clone());
     ClusterContents {
         agents: plan.agents.iter().map(existing).collect(),
         schedules: plan.schedules.clone(),
         computers: Vec::new(),
+        texts: plan.agents.iter().filter_map(text).collect(),
+        node: None,
         secrets: secrets.map(|secret| (secret.name, Some(secret.value))).collect(),
     }
 }

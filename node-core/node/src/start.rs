@@ -39,8 +39,8 @@ use crate::{
     serve::{gateway, https, mcp, model_copies, models, scrape, wake::WakeOnLan},
     settings::{self, NodeSettings, SettingsFile},
     work::{
-        balancer, catalogs, exec, images, jobs, leftovers, maps, messages::Messages, mounts, power,
-        preflight, retirement, schedules, snapshots,
+        balancer, catalogs, exec, images, jobs, last_exports, leftovers, maps, messages::Messages,
+        mounts, power, preflight, retirement, schedules, services, snapshots, stacks,
     },
 };
 
@@ -103,7 +103,8 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
     let cpus = machine.cpus;
     let commands = driver::profile_commands(&options, stored.profile.as_ref());
     let events = stored.events.clone();
-    let stored = StoredState { catalogs: host.catalogs(), ..stored };
+    let running_stacks = host.running_stacks().await;
+    let stored = StoredState { catalogs: host.catalogs(), running_stacks, ..stored };
     let (clock, node) =
         driver::restore_node(&options, stored, key, incarnation, machine, &settings.values())?;
     let views = ViewPublisher::new(&node, &events, consensus.clone());
@@ -212,10 +213,13 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     let maps = maps::start(&base, jobs.clone(), options.path("maps"));
     catalogs::start(&base);
     snapshots::start(&base, &rpc);
+    services::start(&base, &rpc);
     mounts::start(&base, &rpc);
+    last_exports::start(&rpc, options.path(last_exports::FILE));
     leftovers::start(&base, &rpc);
     let execs = exec::start(&base);
     images::start(&base, &rpc);
+    let stacks = stacks::start(&base, &rpc, options.path("hand-overs"));
     preflight::start(&base, &rpc);
     retirement::start(&base);
     schedules::start(&base, monitor.clone(), rpc.clone());
@@ -246,6 +250,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         jobs,
         maps,
         execs,
+        stacks,
         gateway,
         https,
         mcp,

@@ -34,7 +34,9 @@ mod unprotected;
 
 use serde::{Deserialize, Serialize};
 
-pub use catalog::{BeforeUpdate, Capture, Catalog, FolderState, KnownCopies};
+pub use catalog::{
+    BeforeUpdate, Capture, Catalog, CrashWindow, FolderState, KnownCopies, OutsideEdits,
+};
 pub use confinement::{Confinement, Isolation};
 pub use continuity::ContinuityError;
 pub use data::{DataFolder, DataOperation, DataOutcome, DataReport, DataStart};
@@ -49,9 +51,12 @@ pub use placement::{Placement, PlacementStrategy, ProgramPolicy};
 pub use port::{HealthCheck, Port, PortProtocol, PortReach};
 pub use precedence::{Confirmation, SideRecord};
 pub use project::{
-    Mount, Project, ProjectHealth, ProjectService, PublishedPort, ServiceCheck, ServiceCondition,
-    ServiceGpus, ServiceNetwork, ServicePhase, ServicePrivileges, ServiceStatus, ServiceUlimit,
-    UdpPort,
+    AdoptedContainer, BindingProtocol, ComposeContainer, ComposeMount, ComposeState, DataRoot,
+    InlineFile, LeaseTimes, Mount, MountClass, MountReason, MountRecord, NetworkEndpoint,
+    NetworkSubnet, PortBinding, Project, ProjectDocument, ProjectHealth, ProjectNetwork,
+    ProjectService, PublishedPort, ServiceAction, ServiceCheck, ServiceCondition, ServiceGpus,
+    ServiceNetwork, ServicePhase, ServicePrivileges, ServiceStatus, ServiceUlimit, StackLease,
+    SystemPath, path_within,
 };
 pub use protocol::{is_callers_mistake, is_reserved};
 pub use queue::{MessageQueue, MessageRank, TaskPriority};

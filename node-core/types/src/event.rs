@@ -416,6 +416,8 @@ pub enum PlacementReason {
     Update,
     /// The node of the agent is suspect, and this instance serves beside the one there.
     Spare,
+    /// The containers of the stack have kept running while this node restarted.
+    Attached,
 }
 
 /// Reason why an agent left its node, as far as the next node knows it.

@@ -95,7 +95,8 @@ fn watchdog_stops_only_the_stacks_that_can_fail_over(engine: EngineKind) {
         }
         attic.node.await_running_on("bound", &desk.node);
         assert_eq!(run_of(&desk, "bound"), bound_run);
-        desk.node.await_agent("wiki", "runs", |it| it.runs_on(&attic.node) || it.runs_on(&desk.node));
+        desk.node
+            .await_agent("wiki", "runs", |it| it.runs_on(&attic.node) || it.runs_on(&desk.node));
     }
 }
 
@@ -151,7 +152,9 @@ fn stop_by_hand_is_respected_and_reported(engine: EngineKind) {
 
     let run = run_of(&desk, "web");
     drop(desk.engine.try_run(&["exec", "web", "kill", "1"]));
-    until("a crash is still followed by a restart", || run_of(&desk, "web") != run && is_running(&desk, "web"));
+    until("a crash is still followed by a restart", || {
+        run_of(&desk, "web") != run && is_running(&desk, "web")
+    });
 
     desk.engine.run(&["rm", "--force", "web", "clock"]);
     await_phases(&desk, ServicePhase::Stopped);

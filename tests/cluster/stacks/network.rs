@@ -32,7 +32,8 @@ fn engine_has_the_ports_of_its_stack_and_the_gateway_yields_to_containers() {
 
     let other = format!("{}/other:1", home.registry.address());
     attic.engine.run(&["create", "--name", "other", "--publish", "8081:80", &other]);
-    let text = "services: { web: { image: 'REGISTRY/web:1', ports: ['8080:80', '8081:80', '80:80'] } }";
+    let text =
+        "services: { web: { image: 'REGISTRY/web:1', ports: ['8080:80', '8081:80', '80:80'] } }";
     desk.node.cli_ok(&["setting", "set", "gateway.allow=0.0.0.0/0"]);
     desk.node.cli_ok(&["apply", &home.write("wiki/compose.yaml", text), "--yes"]);
 

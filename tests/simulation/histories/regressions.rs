@@ -73,7 +73,13 @@ fn last_writes_of_a_holder_that_slept_through_an_update_are_a_way_back() {
 }
 
 fn home(computers: usize) -> Home {
-    Home { computers, portable: BTreeSet::new(), broken: None, preferred: Some(0), has_stack: false }
+    Home {
+        computers,
+        portable: BTreeSet::new(),
+        broken: None,
+        preferred: Some(0),
+        has_stack: false,
+    }
 }
 
 fn notes(from: Target, action: Action) -> Step {

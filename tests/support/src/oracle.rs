@@ -235,6 +235,7 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
         | Command::UninviteAll
         | Command::UseInvite { .. }
         | Command::Leave
+        | Command::Detach(_)
         | Command::EndHandOver
         | Command::AcceptSuccessor { .. }
         | Command::LeaveCluster

@@ -62,12 +62,16 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
         parts.push(specification_text(&first.runtime, &addresses));
         let projects = details.iter().filter(|details| !details.services.is_empty());
         parts.extend(projects.map(|details| service_table(&details.services)));
+        parts.extend(super::networks::network_table(&first.runtime));
         parts.extend(agents.iter().filter_map(traffic::line));
         parts.extend(traffic::total_line(&agents));
         let leases = details.iter().filter_map(|details| details.lease.as_ref());
         parts.extend(leases.map(|lease| lease_line(lease, &names)));
         parts.join("\n\n")
     });
+    if matches!(first.runtime, Runtime::Project(_)) {
+        data::mounts::print(client, out, &first.id).await;
+    }
     for agent in &agents {
         data::describe(client, out, &agent.id).await?;
     }

@@ -25,7 +25,7 @@ use data::DataArgs;
 use place::PlaceArgs;
 
 pub(crate) use message::{BroadcastArgs, CallArgs, TopicVerb};
-pub(crate) use update::{SetAgentArgs, UpdateTarget, UpdateVerb};
+pub(crate) use update::{ImagesArgs, SetAgentArgs, UpdateTarget, UpdateVerb};
 
 /// Group of the arguments of `covey start` that state what to run.
 const RUNTIME: &str = "runtime";
@@ -41,12 +41,18 @@ pub(crate) enum EverydayVerb {
         /// Names of the agents
         #[arg(value_name = "AGENT")]
         names: Vec<Name>,
+        /// Stop only this service of a stack
+        #[arg(long, value_name = "NAME")]
+        service: Option<String>,
     },
     /// Restart agents, without the state that they exported
     Restart {
         /// Names of the agents
         #[arg(value_name = "AGENT", required = true)]
         names: Vec<Name>,
+        /// Restart only this service of a stack
+        #[arg(long, value_name = "NAME")]
+        service: Option<String>,
     },
     /// Stop agents, and delete their specifications
     #[command(aliases = ["remove", "delete"])]
@@ -145,6 +151,9 @@ pub(crate) struct StartArgs {
     /// Name of the agent; optional if the specification has one
     #[arg(required_unless_present = "spec", value_name = "AGENT")]
     pub(crate) name: Option<Name>,
+    /// Start only this service of a running stack
+    #[arg(long, value_name = "NAME", conflicts_with_all = [RUNTIME, "wait"])]
+    pub(crate) service: Option<String>,
     /// Agent that is built into Covey
     #[arg(long, value_parser = choice::<Builtin>(BUILTINS), group = "what")]
     pub(crate) builtin: Option<Builtin>,
@@ -267,7 +276,7 @@ impl StartArgs {
 /// resumes an existing agent, and would ignore the option.
 fn require_runtime(argument: Arg) -> Arg {
     let id = argument.get_id().as_str();
-    let stands_alone = ["name", "wait"].contains(&id) || RUNTIME_ARGUMENTS.contains(&id);
+    let stands_alone = ["name", "wait", "service"].contains(&id) || RUNTIME_ARGUMENTS.contains(&id);
     if stands_alone { argument } else { argument.requires(RUNTIME) }
 }
 
@@ -322,7 +331,7 @@ pub(crate) struct LogsArgs {
     /// Print only lines that contain this text, regardless of case
     #[arg(long, value_name = "TEXT")]
     pub(crate) search: Option<String>,
-    /// Print only the lines of this service of a project
+    /// Print only the lines of this service of a stack
     #[arg(long, value_name = "NAME", conflicts_with = "search")]
     pub(crate) service: Option<String>,
 }

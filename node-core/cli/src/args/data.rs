@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::Subcommand;
-use covey_types::Name;
+use covey_types::{Name, agent::MountClass};
 
 /// Help below the verbs of `covey data`.
 pub(super) const DATA_HELP: &str = "\
@@ -28,6 +28,15 @@ pub(crate) enum DataVerb {
         /// Folder in the snapshot
         #[arg(long, requires = "snapshot")]
         path: Option<String>,
+    },
+    /// Show which mounts of a stack have history, a second computer and a backup, or change a class
+    Mounts {
+        /// Name of the stack
+        #[arg(value_name = "STACK")]
+        name: Name,
+        /// New class of a folder or volume: `data`, `stays_here` or `network_share`; restarts the stack
+        #[arg(value_name = "MOUNT=CLASS", value_parser = super::mount::parse_choice)]
+        choice: Option<(String, MountClass)>,
     },
     /// Write the files of a snapshot to a folder of this computer; exit code 1 if some are damaged
     #[command(allow_missing_positional = true)]
@@ -71,6 +80,12 @@ pub(crate) enum DataVerb {
         from: String,
         /// Second snapshot; default: newest
         to: Option<String>,
+    },
+    /// Restart a stack with the files that you edited in its original folders, wherever it runs
+    Send {
+        /// Name of the stack
+        #[arg(value_name = "AGENT")]
+        name: Name,
     },
     /// Delete the other side of a conflict, or the data of a removed agent, for good
     Discard {

@@ -18,7 +18,7 @@ pub(crate) struct ExecArgs {
     /// Name of the agent, or of one replica
     #[arg(value_name = "AGENT")]
     pub(crate) name: Name,
-    /// Service of a project
+    /// Service of a stack
     #[arg(long, short)]
     pub(crate) service: Option<String>,
     /// Give the command pipes instead of a terminal

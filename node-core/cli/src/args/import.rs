@@ -3,13 +3,13 @@
 use std::path::PathBuf;
 
 use clap::Args;
-use covey_types::Name;
+use covey_types::{Name, agent::MountClass};
 
 #[derive(Debug, Args)]
 #[command(after_help = "Examples:
   covey apply compose.yaml --plan           shows what would change, and changes nothing
   covey apply --prune                       also removes what the file of this folder no longer has
-  covey apply compose.yaml --prefix test    starts a second project, with its own volumes
+  covey apply compose.yaml --prefix test    starts a second stack, with its own volumes
   covey apply Procfile --yes
   covey apply .mcp.json                     starts the MCP servers of an assistant
   covey apply --running                     shares the model servers of this computer")]
@@ -35,12 +35,16 @@ pub(crate) struct ImportArgs {
     /// Keep a variable in the specification, which every member can read, and make no secret of it
     #[arg(long, value_name = "VARIABLE")]
     pub(crate) plain: Vec<String>,
+    /// Give a folder or volume a class: `data` (snapshots and failover), `stays_here` or
+    /// `network_share`
+    #[arg(long, value_name = "MOUNT=CLASS", value_parser = super::mount::parse_choice)]
+    pub(crate) mount: Vec<(String, MountClass)>,
 }
 
 /// Steps that need more than the consent to the plan.
 #[derive(Debug, Args)]
 pub(crate) struct ImportPermissions {
-    /// Replace agents of the same names that do not belong to the file
+    /// Replace agents of the same names that do not belong to the file, and unsaved edits of a stack
     #[arg(long)]
     pub(crate) replace: bool,
     /// Remove the agents and schedules that the file no longer has

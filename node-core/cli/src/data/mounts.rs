@@ -67,7 +67,8 @@ pub(crate) fn plan_text(agent: &ImportedAgent) -> Option<String> {
         lines.push(format!("{} has no failover: it stays on one computer.", agent.spec.name));
     }
     if agent.mounts.iter().any(|mount| mount.choices.len() > 1) {
-        let advice = "To change a class, add `--mount MOUNT=data`, `stays_here` or `network_share`.";
+        let advice =
+            "To change a class, add `--mount MOUNT=data`, `stays_here` or `network_share`.";
         lines.push(advice.to_owned());
     }
     Some(lines.join("\n"))
@@ -82,7 +83,9 @@ fn protection_text(mounts: &[MountView]) -> Option<String> {
             MountClass::NetworkShare | MountClass::StaysHere => "no",
             MountClass::System => "-",
         };
-        let age = |time: Option<Wall>| time.map_or_else(|| absent.into(), |at| text::ago(now, at) + " old");
+        let age = |time: Option<Wall>| {
+            time.map_or_else(|| absent.into(), |at| text::ago(now, at) + " old")
+        };
         vec![
             mount.source.clone(),
             mount.class.to_string(),

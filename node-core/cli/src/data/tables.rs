@@ -198,9 +198,10 @@ fn join_node_names(nodes: &[NodeId], names: &NodeNameTable, separator: &str) -> 
     if nodes.is_empty() { "no computer".to_owned() } else { nodes.join(separator) }
 }
 
-pub(super) fn size(bytes: u64) -> String {
+pub(crate) fn size(bytes: u64) -> String {
     match bytes.div_ceil(1_024) {
         kib @ 0..10_240 => format!("{kib} KiB"),
-        kib => format!("{} MiB", kib >> 10),
+        kib @ 10_240..10_485_760 => format!("{} MiB", kib >> 10),
+        kib => format!("{} GiB", kib >> 20),
     }
 }

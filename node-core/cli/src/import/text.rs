@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use covey_import::{
-    ImportAccess, ImportAction, ImportComparison, ImportNote, ImportNoteKind, ImportPlan,
+    FileDiff, ImportAccess, ImportAction, ImportComparison, ImportNote, ImportNoteKind, ImportPlan,
     ImportStep, ImportSubject, ImportedAgent, http_address,
 };
 use covey_node::control::ImportOutcome;
@@ -40,6 +40,7 @@ fn step_lines(step: &ImportStep, prune: bool) -> Vec<String> {
     let action = match step.action {
         ImportAction::Add => "new",
         ImportAction::Change => "changes",
+        ImportAction::Replace if step.question.is_some() => "is replaced",
         ImportAction::Replace if step.has_data => {
             "replaces an agent that is not of this file, and gets its data"
         }
@@ -49,11 +50,31 @@ fn step_lines(step: &ImportStep, prune: bool) -> Vec<String> {
         ImportAction::Remove if step.has_data => "is removed, with its data folder",
         ImportAction::Remove => "is removed",
     };
-    let changes = step.changes.iter().map(|change| format!("    {}", clean(&change.to_string())));
+
+    let mut details = Vec::from_iter(step.question.clone());
+    details.extend(diff_lines(&step.diffs));
+    if !step.diffs.is_empty() && !step.changes.is_empty() {
+        details.push("This also changes:".to_owned());
+    }
+    details.extend(step.changes.iter().map(ToString::to_string));
+
+    let details = details.iter().map(|line| format!("    {}", clean(line)));
     [format!("  {}: {action}", label(step.subject, &step.name))]
         .into_iter()
-        .chain(changes)
+        .chain(details)
         .collect()
+}
+
+/// Returns the changed lines of files, each group under the name of its file.
+pub(super) fn diff_lines(diffs: &[FileDiff]) -> Vec<String> {
+    let mut lines = Vec::new();
+    for FileDiff { name, hunks } in diffs {
+        for hunk in hunks {
+            lines.push(format!("@@ {}", clean(name)));
+            lines.extend(hunk.iter().map(|line| clean(&line.to_string())));
+        }
+    }
+    lines
 }
 
 /// Describes the steps that were taken.
@@ -91,6 +112,8 @@ pub(super) fn describe(plan: &ImportPlan) -> String {
     if !plan.schedules.is_empty() {
         parts.push(table(&["SCHEDULE", "CRON", "RUNS"], &schedules.collect::<Vec<_>>()));
     }
+    parts.extend(plan.agents.iter().filter_map(super::adopt::describe));
+    parts.extend(plan.agents.iter().filter_map(crate::data::mounts::plan_text));
     let access: Vec<String> = plan.agents.iter().flat_map(access_lines).collect();
     if !access.is_empty() {
         parts.push(format!("Gets access to:\n{}", access.join("\n")));

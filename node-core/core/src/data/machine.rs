@@ -35,8 +35,8 @@ use crate::{
     records::{NodeRecord, NodeRecordKey, SharedKey},
     supervision::{
         DataGate, DesiredState, Lineage, LocalView, Supervision, Update, data_record,
-        desired_state, holder_loss, is_data_final, lease_hold, needs_restart, open_order, placement::PlacementCandidate,
-        status_of, stored_agent, versions_of,
+        desired_state, holder_loss, is_data_final, lease_hold, needs_restart, open_order,
+        placement::PlacementCandidate, status_of, stored_agent, versions_of,
     },
 };
 

@@ -96,6 +96,7 @@ impl GossipState {
                     | NodeRecord::Later(_)
                     | NodeRecord::StartFailure(_)
                     | NodeRecord::Unmet(_)
+                    | NodeRecord::Images(_)
                     | NodeRecord::Forwarding(_),
                 )
                 | None => {}

@@ -83,6 +83,7 @@ impl Command {
             | Self::Confirm
             | Self::UseInvite { .. }
             | Self::Leave
+            | Self::Detach(_)
             | Self::AcceptSuccessor { .. }
             | Self::LeaveCluster
             | Self::Retire
@@ -150,7 +151,10 @@ impl Node {
             Some(reason)
                 if !matches!(
                     command,
-                    Command::Leave | Command::HandOver { .. } | Command::EndHandOver
+                    Command::Leave
+                        | Command::Detach(_)
+                        | Command::HandOver { .. }
+                        | Command::EndHandOver
                 ) =>
             {
                 Err(CommandError::ReadOnly { reason: reason.clone() })
@@ -208,8 +212,8 @@ impl Node {
             Command::UpdateAgentWithSecrets { name, spec, secrets } => {
                 self.update_with_secrets(actor, name, spec, secrets)?;
             }
-            Command::FixImages { name, digests } => {
-                self.supervision.fix_images(actor, &name, &digests, &self.gossip, &mut self.out);
+            Command::FixImages { name, images } => {
+                self.supervision.fix_images(actor, &name, &images, &self.gossip, &mut self.out);
             }
             Command::StopAgent { name } => {
                 self.run_supervision(actor, name, Supervision::stop_agent)?;
@@ -251,8 +255,8 @@ impl Node {
                 let view = local_view!(self);
                 DataService::order_replacement(actor, name, *replacement, view, &mut self.out)?;
             }
-            Command::RollBackWithData { spec, replacements } => {
-                self.roll_back_with_data(actor, *spec, replacements)?;
+            Command::RollBackWithData { spec, replacements, secrets } => {
+                self.roll_back_with_data(actor, *spec, replacements, secrets)?;
             }
             Command::ReportDataFailure { name, reason } => {
                 DataService::report_failure(name, &reason, local_view!(self), &mut self.out);
@@ -291,10 +295,12 @@ impl Node {
                 return Ok(self.begin_leaving_cluster(now, ticket, OwnAgents::LeftBehind));
             }
             Command::Leave => {
-                self.finish_hand_over();
-                self.leaving = Some(ticket);
-                self.migration.leave(now, &mut self.out);
-                self.supervision.leave(&mut self.out);
+                self.begin_leave(now, ticket);
+                return Ok(None);
+            }
+            Command::Detach(reason) => {
+                self.supervision.detach(reason, local_view!(self), &mut self.out);
+                self.begin_leave(now, ticket);
                 return Ok(None);
             }
             Command::Cordon { node, on } => {

@@ -3,7 +3,7 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_types::{
-    agent::{AgentSpec, DataSetId, ProgramPolicy, Replacement, SnapshotId, image::ImageDigests},
+    agent::{AgentSpec, DataSetId, ProgramPolicy, Replacement, SnapshotId, image::ServiceImages},
     alert::{AlertRule, Subject},
     audience::Audience,
     certificate::Role,
@@ -20,6 +20,7 @@ use crate::{
     node::ModelKeyCommand,
     records::{InviteKey, TlsAuthority},
     registry::NameCommand,
+    supervision::DetachReason,
 };
 
 /// Command to a node; may be refused.
@@ -58,9 +59,9 @@ pub enum Command {
         spec: Option<Box<AgentSpec>>,
         secrets: Vec<(SecretName, SecretValue)>,
     },
-    /// Adds the digests of the images that an agent of the actor runs, without a restart. Does
+    /// Adds the pins of the images that an agent of the actor runs, without a restart. Does
     /// nothing during an update.
-    FixImages { name: Name, digests: ImageDigests },
+    FixImages { name: Name, images: ServiceImages },
     /// Moves an agent to a node; `None` leaves the choice to the placement strategy.
     MoveAgent { name: Name, to: Option<NodeId> },
     /// Stops an agent and deletes its specification.
@@ -73,7 +74,11 @@ pub enum Command {
     /// [`Node::replacement_progress`](crate::Node::replacement_progress).
     ReplaceData { name: Name, replacement: Box<Replacement> },
     /// Updates an agent to an earlier specification, and replaces the files of each instance first.
-    RollBackWithData { spec: Box<AgentSpec>, replacements: Vec<(Name, Replacement)> },
+    RollBackWithData {
+        spec: Box<AgentSpec>,
+        replacements: Vec<(Name, Replacement)>,
+        secrets: Vec<(SecretName, SecretValue)>,
+    },
     /// Makes a problem of an operation on data that has failed after its client left.
     ReportDataFailure { name: Name, reason: String },
     /// Ends the problem of a failed operation on data, whose client has got the error.
@@ -122,6 +127,8 @@ pub enum Command {
     Retire,
     /// Leaves gracefully before a stop: hands the agents over and keeps the membership.
     Leave,
+    /// Like [`Self::Leave`], but leaves stacks running, because the computer stays on.
+    Detach(DetachReason),
     /// Hands over the agents that another node can run, and replies once the members know, or after
     /// `limit`; the remaining agents keep running.
     HandOver { before: HandOverReason, limit: Duration },

@@ -24,7 +24,7 @@ use crate::{
     node::Command,
     outbox::DialFailure,
     problems::ProblemView,
-    records::Breach,
+    records::{Breach, ImageFinding},
 };
 
 /// Input of a node; handled one at a time, with its time.
@@ -184,6 +184,9 @@ pub enum Input {
     /// Those of [`Node::requirements`](crate::Node::requirements) that this machine does not meet;
     /// reported on change.
     Unmet(UnmetRequirements),
+    /// Finding about those of [`Node::watched_images`](crate::Node::watched_images) that belong to
+    /// the specification `name`.
+    Images { name: Name, finding: ImageFinding },
     /// Health of the services of a project on this node; reported with every sample.
     ProjectHealth { name: Name, epoch: Epoch, health: ProjectHealth },
 }

@@ -261,6 +261,7 @@ impl Node {
             Input::DamagedContent(damaged) => self.data.on_damage(&damaged),
             Input::Disk(disk) => self.on_disk(disk),
             Input::Unmet(unmet) => self.on_unmet(unmet),
+            Input::Images { name, finding } => self.on_images(name, finding),
             Input::ProjectHealth { name, epoch, health } => {
                 self.supervision.on_project_health(now, &name, epoch, health, &mut self.out);
             }

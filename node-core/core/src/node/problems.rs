@@ -3,6 +3,7 @@
 mod addresses;
 mod agents;
 mod data;
+mod originals;
 mod places;
 
 use covey_state::cluster_state::Voters;
@@ -49,6 +50,7 @@ impl Node {
         problems.extend(self.data_problems(nodes));
         problems.extend(self.unprotected_notices());
         problems.extend(nodes.iter().filter_map(|node| self.space_problem(node)));
+        self.add_image_problems(&mut problems);
         self.add_engine_problems(&mut problems, nodes);
         self.add_alerts(&mut problems, nodes);
         problems.sort_by_key(|problem| (problem.severity, problem.kind));

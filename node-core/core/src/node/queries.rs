@@ -492,6 +492,8 @@ impl Node {
     pub fn preview_agent(&self, spec: AgentSpec, pin: Option<NodeId>) -> PlacementView {
         let previous_intent = intent_of(&self.gossip, &spec.name);
         let home = previous_intent.and_then(|intent| intent.pin).unwrap_or(self.me);
+        let previous = self.spec(&spec.name).map(|previous| &**previous);
+        let pin = pin.or(spec.needed_home(previous).map(|(node, _)| node));
         let pin = pin.or((!spec.pinning_places().is_empty()).then_some(home));
         let generation =
             previous_intent.map_or(0, |previous_intent| previous_intent.generation + 1);
@@ -551,6 +553,8 @@ impl Node {
             if !self.has_copy(&target.agent, node) {
                 target.to = None;
                 target.waiting = vec!["no other computer that is on has its data yet".to_owned()];
+            } else if target.to.take_if(|to| !self.has_images(&target.agent, *to)).is_some() {
+                target.waiting = vec!["the next computer does not have its images yet".to_owned()];
             }
         }
         for DataAtStake { agent, text, .. } in self.data_at_stake(&Operation::Retire(node)) {

@@ -62,6 +62,12 @@ impl Node {
         self.membership.is_present(holder).then_some(holder)
     }
 
+    /// Returns `true` if another node, present or not, has used the folder of an agent last.
+    #[must_use]
+    pub fn has_data_elsewhere(&self, name: &Name) -> bool {
+        Lineage::of(name, self.local_view()).holder().is_some_and(|holder| holder.node != self.me)
+    }
+
     /// Returns `true` if a present member has yet to take the last snapshot of an instance. The
     /// agent may be removed already.
     #[must_use]

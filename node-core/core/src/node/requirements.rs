@@ -31,7 +31,7 @@ impl Node {
     pub fn requirements(&self) -> BTreeSet<Requirement> {
         let mut requirements = BTreeSet::new();
         for spec in specs(&self.gossip) {
-            let needed = spec.requirements();
+            let needed = self.open_requirements(spec);
             let is_wanted = |name: Name| {
                 desired_state(&self.gossip, &name)
                     .is_some_and(|desired| desired.intent.run && self.may_check(&desired))
@@ -43,6 +43,7 @@ impl Node {
 
         let hosted = self.gossip.agents_of(self.me).filter_map(|(name, _)| self.spec(name));
         requirements.extend(hosted.flat_map(|spec| spec.space_requirements()));
+        requirements.retain(|requirement| requirement.applies_to(self.me));
         requirements
     }
 
@@ -53,7 +54,8 @@ impl Node {
         let instance = self.spec(name).and_then(|spec| spec.instances().next());
         let desired = instance.and_then(|instance| desired_state(&self.gossip, &instance));
         let desired = desired.filter(|desired| self.may_check(desired));
-        desired.map(|desired| desired.spec.requirements()).unwrap_or_default()
+        let all = desired.into_iter().flat_map(|desired| self.open_requirements(desired.spec));
+        all.filter(|requirement| requirement.applies_to(self.me)).collect()
     }
 
     /// Returns the node that an agent prefers, which has the folders that the agent mounts.
@@ -73,7 +75,7 @@ impl Node {
 
     /// Returns `true` if this node would run the program of an agent. A check tells the cluster
     /// whether a path exists, so it needs the same consent as a start.
-    fn may_check(&self, desired: &DesiredState<'_>) -> bool {
+    pub(super) fn may_check(&self, desired: &DesiredState<'_>) -> bool {
         self.roster.role(self.me) >= Some(Role::Worker)
             && summary_of(&self.gossip, self.me).is_some_and(|summary| {
                 placement::is_suitable(desired.spec, summary)

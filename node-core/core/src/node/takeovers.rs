@@ -24,6 +24,7 @@ impl Node {
             for FailoverTarget { name, to, .. } in inputs.failover_targets(host) {
                 let status = self.data_status(&name);
                 let stake = status.and_then(|status| self.stake_on(host, &name, &status, &nodes));
+                let to = to.filter(|to| self.has_images(&name, *to));
                 if let Some(to) = to.filter(|_| stake.is_none() && self.has_copy(&name, host)) {
                     takeovers.insert(name, to);
                 }

@@ -1,6 +1,7 @@
 //! A single node, through its public API.
 
 mod events;
+mod images;
 mod jobs;
 mod model_keys;
 mod problems;
@@ -312,6 +313,7 @@ impl TestNode {
             default_name: "amber-otter".to_owned(),
             stored: StoredState {
                 catalogs: Vec::new(),
+                running_stacks: Vec::new(),
                 incarnation: Incarnation(incarnation),
                 profile,
                 shared: shared.into_values().collect(),

@@ -9,6 +9,7 @@ use covey_types::{
     },
     alert::Subject,
     ids::{Name, NodeId},
+    secret::{SecretName, SecretValue},
     time::Wall,
 };
 use serde::{Deserialize, Serialize};
@@ -109,6 +110,12 @@ impl Node {
         versions.into_iter().find(|version| version.number == number).map(|version| version.spec)
     }
 
+    /// Returns the specifications of all kept versions under the name of a specification.
+    #[must_use]
+    pub fn kept_specs(&self, name: &Name) -> Vec<Arc<AgentSpec>> {
+        versions_of(&self.gossip, name).iter().map(|version| Arc::clone(version.spec)).collect()
+    }
+
     /// Returns the reason why an update to `spec` would part an agent from its data, and would thus
     /// be refused.
     #[must_use]
@@ -128,6 +135,7 @@ impl Node {
         actor: NodeId,
         spec: AgentSpec,
         replacements: Vec<(Name, Replacement)>,
+        secrets: Vec<(SecretName, SecretValue)>,
     ) -> Result<(), CommandError> {
         let mut orders = Vec::new();
         for (name, replacement) in replacements {
@@ -140,6 +148,9 @@ impl Node {
         self.start_agent(actor, AgentOrder { restores_data: true, ..update })?;
         for (name, order) in orders {
             DataService::submit_replacement(name, order, &mut self.out);
+        }
+        for (secret, value) in secrets {
+            self.set_secret(actor, secret, value, None)?;
         }
         Ok(())
     }

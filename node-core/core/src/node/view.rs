@@ -347,6 +347,9 @@ pub struct AgentTraffic {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub tools: Option<u32>,
+    /// `true` if clients also reach the service without a gateway, and are not counted then.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_partial: bool,
 }
 
 /// Health of an agent.

@@ -1,6 +1,7 @@
 //! Remedies of problems: each is a command line and a button.
 
 use covey_types::{
+    agent::SnapshotId,
     ids::{Name, NodeId},
     secret::SecretName,
     time::Wall,
@@ -42,6 +43,12 @@ pub enum RemedyAction {
     /// Starts a waiting agent without the changes that its absent node may have.
     #[serde(rename = "data.accept_loss")]
     AcceptLoss { name: Name },
+    /// Gives a stack the files that were edited in its original folders.
+    #[serde(rename = "data.send")]
+    SendEdits { name: Name },
+    /// Deletes one side of a conflict.
+    #[serde(rename = "data.discard")]
+    DiscardData { name: Name, id: String },
     /// Cancels tasks.
     #[serde(rename = "task.cancel")]
     CancelTasks { tasks: Vec<u64> },
@@ -177,6 +184,12 @@ impl Remedy {
         Self::open("View versions", &format!("agent history {agent}"), &place)
     }
 
+    /// Shows the images of an agent, and their updates.
+    #[must_use]
+    pub fn view_images(agent: &Name) -> Self {
+        Self::open("View updates", &format!("agent images {agent}"), &format!("agents/{agent}"))
+    }
+
     /// Opens the form that sets a secret.
     #[must_use]
     pub fn set_secret(secret: &SecretName) -> Self {
@@ -243,6 +256,27 @@ impl Remedy {
         let action = RemedyAction::AcceptLoss { name: agent.clone() };
         let remedy = Self::button(label, &format!("data accept-loss {agent}"), action);
         Self { warning, snapshot_taken, ..remedy }
+    }
+
+    /// Gives a stack the files that were edited in its original folders.
+    #[must_use]
+    pub fn send_edits(stack: &Name) -> Self {
+        let action = RemedyAction::SendEdits { name: stack.clone() };
+        let warning =
+            Some(format!("{stack} restarts with the edited files. Its other data stays."));
+        Self { warning, ..Self::button("Send edited files", &format!("data send {stack}"), action) }
+    }
+
+    /// Gives up the changes in the original folders of a stack on `computer`.
+    #[must_use]
+    pub fn discard_edits(stack: &Name, snapshot: SnapshotId, computer: &str) -> Self {
+        let action = RemedyAction::DiscardData { name: stack.clone(), id: snapshot.to_string() };
+        let line = format!("data discard {stack} {snapshot}");
+        let warning = Some(format!(
+            "When {stack} returns to {computer}, its current data overwrites the changes there. \
+             Read-only mounts stay as they are."
+        ));
+        Self { warning, ..Self::button("Discard changes", &line, action) }
     }
 
     /// Leads to the ways to add a computer.

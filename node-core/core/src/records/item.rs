@@ -19,10 +19,10 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 
 use crate::records::{
-    Alert, AlertSilence, Amendment, Breach, CounterEntry, DataRecord, Discarded, Freeze, ImageReport, InviteId,
-    InviteRecord, KeyUsageRecord, MemberViews, MigrationStatus, ModelKeyRecord, RebalancePlan,
-    ReplacementRecord, SealedSecret, SnapshotVersion, SpecVersion, TlsAuthority, UpdateFailure,
-    UpdateRecord, VariableEntry, WrappedKey, WriterId,
+    Alert, AlertSilence, Amendment, Breach, CounterEntry, DataRecord, Discarded, Freeze,
+    ImageReport, InviteId, InviteRecord, KeyUsageRecord, MemberViews, MigrationStatus,
+    ModelKeyRecord, RebalancePlan, ReplacementRecord, SealedSecret, SnapshotVersion, SpecVersion,
+    TlsAuthority, UpdateFailure, UpdateRecord, VariableEntry, WrappedKey, WriterId,
 };
 
 /// Key of a node record.

@@ -237,6 +237,7 @@ impl Registry {
             | NodeRecordKey::Later(_)
             | NodeRecordKey::StartFailure(_)
             | NodeRecordKey::Unmet
+            | NodeRecordKey::Images(_)
             | NodeRecordKey::Spare(_)
             | NodeRecordKey::Forwarding(_)
             | NodeRecordKey::Snapshot(_)

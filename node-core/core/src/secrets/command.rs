@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use covey_types::{
-    agent::ProjectDocument, audience::Audience, certificate::Role, event::EventKind, ids::NodeId, secret::SecretName,
-    time::Wall,
+    agent::ProjectDocument, audience::Audience, certificate::Role, event::EventKind, ids::NodeId,
+    secret::SecretName, time::Wall,
 };
 
 use super::{

@@ -124,9 +124,9 @@ impl Supervision {
         let intent =
             Intent { run, generation, moves: 0, pin, owner: actor, data_set, has_first_data };
         if let Some(previous) = previous {
-            spec.runtime.clear_stale_digests(&previous.spec.runtime);
-            spec.runtime.fill_digests(&previous.spec.runtime.digests());
+            spec.runtime.inherit_images(&previous.spec.runtime);
             replacement::check_continuity(&spec, &previous, restores_data, view)?;
+            replacement::skip_abandoned_images(&mut spec, gossip);
             return self.replace_agent(spec, intent, &previous, view, out);
         }
         self.check_pin(&spec, &name, &intent, view)?;

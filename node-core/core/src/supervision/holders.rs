@@ -80,7 +80,9 @@ impl ReportingNodes {
     pub(super) fn record_withdrawal(&mut self, node: NodeId, name: &Name, view: LocalView<'_>) {
         let has_restarted = view.roster.role(node).is_some()
             && view.gossip.agent_records_version(node).is_none_or(|it| it.version == 0);
-        if has_restarted && desired_state(view.gossip, name).is_some_and(|it| it.spec.outlives_node()) {
+        if has_restarted
+            && desired_state(view.gossip, name).is_some_and(|it| it.spec.outlives_node())
+        {
             self.returning.insert(name.clone(), (node, view.now.at));
         }
     }

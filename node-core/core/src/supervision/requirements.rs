@@ -10,6 +10,7 @@ use crate::{
     supervision::{
         DecisionInputs, DesiredState, HoldReason, TargetChoice,
         placement::{self, Exclusion, PlacementCandidate},
+        shared_networks,
         start_failure::data_exclusion,
         summary_of,
     },
@@ -54,6 +55,8 @@ impl DecisionInputs<'_> {
         let host_os = summary_of(self.view.gossip, host).map(|summary| &summary.os);
         let is_like_host = |candidate: &PlacementCandidate<'_>| {
             candidate.unmet.is_none()
+                && shared_networks::exclusion(self.view.gossip, desired.spec, candidate.node)
+                    .is_none()
                 && candidate.summary.is_none_or(|summary| Some(&summary.os) == host_os)
         };
         if desired.spec.is_pinned() || others().all(is_like_host) {

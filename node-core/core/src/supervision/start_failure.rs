@@ -68,7 +68,9 @@ pub(super) fn data_exclusion(
 
     spec.data.as_ref()?;
     let lineage = Lineage::of(name, view);
-    lineage.system_exclusion(spec, candidate).or_else(|| lineage.originals_exclusion(candidate.node))
+    lineage
+        .system_exclusion(spec, candidate)
+        .or_else(|| lineage.originals_exclusion(candidate.node))
 }
 
 impl<'a> DecisionInputs<'a> {

@@ -18,8 +18,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
     agent::{
-        AgentPhase, AgentSpec, BindingProtocol, Port, PortBinding, PortProtocol, ProgramPolicy, Runtime, RuntimeKind,
-        ServiceNetwork, SpecError,
+        AgentPhase, AgentSpec, BindingProtocol, Port, PortBinding, PortProtocol, ProgramPolicy,
+        Runtime, RuntimeKind, ServiceNetwork, SpecError,
     },
     certificate::Role,
     ids::{Name, NodeId},
@@ -171,7 +171,8 @@ impl TcpPorts {
         let mut local_ports: BTreeSet<u16> = local_ports.map(|(number, _)| number).collect();
         let bindings = || hosted.values().flat_map(|hosted| hosted.spec.bindings());
         let tcp_bindings = bindings().filter(|binding| binding.protocol == BindingProtocol::Tcp);
-        local_ports.extend(tcp_bindings.flat_map(PortBinding::pairs).filter_map(|(number, _)| number));
+        local_ports
+            .extend(tcp_bindings.flat_map(PortBinding::pairs).filter_map(|(number, _)| number));
         let should_run =
             |name: Name| desired_state(gossip, &name).is_some_and(|desired| desired.intent.run);
         // Two partitions may have assigned the same number. The first name then wins on every node.

@@ -219,7 +219,8 @@ pub(crate) fn is_data_final(gossip: &GossipState, instance: &Name, trial: Stamp)
 ///
 /// Only nodes read the number of replicas, the placement and the restart rule. A first digest names
 /// the image that runs already.
-pub(crate) fn needs_restart(running: &AgentSpec, wanted: &AgentSpec) -> bool {
+#[must_use]
+pub fn needs_restart(running: &AgentSpec, wanted: &AgentSpec) -> bool {
     let mut adjusted = AgentSpec {
         name: wanted.name.clone(),
         replicas: wanted.replicas,
@@ -227,8 +228,9 @@ pub(crate) fn needs_restart(running: &AgentSpec, wanted: &AgentSpec) -> bool {
         restart: wanted.restart,
         ..running.clone()
     };
-    adjusted.runtime.fill_digests(&wanted.runtime.digests());
-    adjusted != *wanted
+    adjusted.runtime.align_images(&wanted.runtime);
+    adjusted.set_document(wanted.document().cloned());
+    adjusted != *wanted || running.secret_changes() != wanted.secret_changes()
 }
 
 /// Returns `true` if an instance may run beside another one of its agent on the same node. Two such

@@ -49,12 +49,9 @@ impl Host {
                 return host.fetch(&name, &snapshot, &sources, is_standby).await;
             }
             DataOperation::Close(holder) => {
-                let close = host.on_disk(move |folders| folders.close_abandoned(&agent, &holder));
-                let outcome = match close.await {
-                    Ok(true) => DataOutcome::Verified,
-                    Ok(false) => DataOutcome::Done,
-                    Err(error) => DataOutcome::SnapshotFailed(error.to_string()),
-                };
+                let result = self.close_folder(&name, holder).await;
+                let outcome =
+                    result.unwrap_or_else(|error| DataOutcome::SnapshotFailed(error.to_string()));
                 return host.report_data(&name, outcome).await;
             }
             DataOperation::Replace(replacement, step) => {
@@ -82,6 +79,9 @@ impl Host {
             }
             DataOperation::Forget(ids) => {
                 host.update_catalog(agent, move |catalog| catalog.forget(&ids)).await
+            }
+            DataOperation::ReleaseEdits(version) => {
+                host.update_catalog(agent, move |catalog| catalog.release_edits(&version)).await
             }
             DataOperation::EndTrial(update) => {
                 host.update_catalog(agent, move |catalog| catalog.end_trial(update)).await

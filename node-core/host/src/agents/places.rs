@@ -37,8 +37,13 @@ impl Host {
     /// The engine or the disk of the node failed.
     pub async fn drop_missing_places(&self, name: &Name, project: &Project) -> io::Result<()> {
         let (agent, project) = (name.clone(), project.clone());
-        let has_dropped = self.inner.on_disk(move |folders| folders.drop_missing_places(&agent, &project)).await?;
-        let Some(folder) = self.catalog(name).folder.clone().filter(|_| has_dropped) else { return Ok(()) };
+        let has_dropped = self
+            .inner
+            .on_disk(move |folders| folders.drop_missing_places(&agent, &project))
+            .await?;
+        let Some(folder) = self.catalog(name).folder.clone().filter(|_| has_dropped) else {
+            return Ok(());
+        };
 
         if self.table.latest(name).is_some() {
             let _reported = self.snapshot_now(name).await;

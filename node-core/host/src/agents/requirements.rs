@@ -9,12 +9,6 @@ pub async fn check_requirement(requirement: &Requirement) -> RequirementCheck {
     crate::runtime::preflight::check(requirement).await
 }
 
-/// Describes a container on this computer that writes to the files of an agent, with the remedy;
-/// `None` if there is none, or no engine answers.
-pub async fn other_writer(spec: &AgentSpec) -> Option<String> {
-    crate::runtime::container::writers::other_writer(spec).await
-}
-
 /// Describes files on this computer that a service would no longer find after an
 /// update from `old` to `new`, with the remedy; `None` if there is none.
 pub async fn abandoned_folder(old: &AgentSpec, new: &Project) -> Option<String> {

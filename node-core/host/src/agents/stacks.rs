@@ -80,7 +80,11 @@ impl Host {
     }
 
     /// Takes the last snapshot of the folder that `holder` left open, once its containers have ended.
-    pub(super) async fn close_folder(&self, name: &Name, holder: Holder) -> io::Result<DataOutcome> {
+    pub(super) async fn close_folder(
+        &self,
+        name: &Name,
+        holder: Holder,
+    ) -> io::Result<DataOutcome> {
         let stacks = &self.inner.programs.stacks;
         while stacks.get(name).is_some() {
             if self.table.latest(name).is_some() {

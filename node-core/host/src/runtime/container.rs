@@ -1,22 +1,26 @@
 //! Containers, run by the engine of the node: Docker or Podman. `project` supervises them.
 //!
-//! A container is created for one instance, and `cleanup` removes it afterwards. The guard kills
-//! the containers of a node that died; the next process of the node removes them.
+//! A single container is created for one instance, and the guard kills it if its node dies. The
+//! containers of a stack pass from one instance to the next: see `detached`. `cleanup` removes both.
 
 pub(crate) mod bind_mounts;
 pub(crate) mod cleanup;
+pub(crate) mod compose;
 mod cpu_limit;
-pub(crate) mod digest;
+pub(crate) mod detached;
 mod engine;
 mod exec;
-mod image;
+pub(crate) mod image;
+mod inspection;
 mod launches;
+pub(crate) mod mount_survey;
 mod output;
+pub(crate) mod places;
 pub(crate) mod project;
 pub(crate) mod proxy;
+pub(crate) mod published_ports;
 mod route;
 mod socket;
-mod source;
 #[cfg(test)]
 #[cfg(unix)]
 mod tests;
@@ -33,13 +37,13 @@ use std::{
 
 use covey_os::task::Task;
 use covey_types::{
-    Epoch, Name, Wall,
+    Epoch, Name,
     agent::{AgentLimits, ExitReason, LogStream},
 };
 use tokio::time::{self, Instant, timeout};
 
 use self::engine::{ContainerState, Engine, EngineError};
-pub(crate) use self::source::{ImageSource, locate_image};
+pub(crate) use self::image::{ImageSource, locate_image};
 use super::programs::Programs;
 use crate::log::InstanceLog;
 
@@ -53,10 +57,11 @@ const RETRY_INTERVAL: Duration = Duration::from_millis(200);
 /// Longest time that an engine is expected to be down for a restart, such as during an update.
 const ENGINE_RESTART_TIMEOUT: Duration = Duration::from_secs(30);
 
-/// Container of one instance. Its name contains the epoch, so that no other instance has it.
+/// Container of a service.
 #[derive(Clone, Debug)]
 pub(crate) struct InstanceContainer {
     engine: Engine,
+    /// Id of the container.
     name: String,
     /// `true` if the engine has been silent since the container was last seen running.
     was_engine_down: Arc<AtomicBool>,
@@ -80,6 +85,10 @@ pub(crate) async fn storage_folder() -> Option<String> {
 }
 
 impl InstanceContainer {
+    fn new(engine: &Engine, id: &str) -> Self {
+        Self { engine: engine.clone(), name: id.to_owned(), was_engine_down: Arc::default() }
+    }
+
     /// Requests a graceful stop. Returns `true` if the container has ended within `grace`.
     async fn stop(&self, grace: Duration) -> bool {
         /// Exit code that engines report after `SIGKILL`.
@@ -103,19 +112,17 @@ impl InstanceContainer {
     }
 
     /// Resumes the container. Retries while the engine does not respond, because it may be
-    /// restarting.
-    pub(crate) async fn resume(&self) {
+    /// restarting. Returns `false` if the container was not paused any more, or still is.
+    pub(crate) async fn resume(&self) -> bool {
         let deadline = Instant::now() + ENGINE_RESTART_TIMEOUT;
         while let Err(error) = self.engine.resume(&self.name).await {
             if !matches!(error, EngineError::NoResponse(_)) || Instant::now() > deadline {
-                return tracing::warn!(
-                    container = %self.name,
-                    %error,
-                    "cannot resume the paused container"
-                );
+                tracing::warn!(container = %self.name, %error, "cannot resume the container");
+                return false;
             }
             time::sleep(RETRY_INTERVAL).await;
         }
+        true
     }
 
     /// Waits until the container has ended. The end of the `output` task shows that; the engine is
@@ -154,12 +161,10 @@ impl InstanceContainer {
         Ok(state)
     }
 
-    /// Copies the output to the log until the container has ended; with `since`, only the output from
-    /// that time on.
-    async fn copy_output(self, log: InstanceLog, since: Option<Wall>) {
-        let mut tail = "all";
+    /// Copies the output from `cursor` to the log, until the container has ended.
+    async fn copy_output(self, log: InstanceLog, cursor: output::OutputCursor) {
         loop {
-            if let Err(error) = self.engine.copy_output(&self.name, tail, since, &log).await {
+            if let Err(error) = self.engine.copy_output(&self.name, &cursor, &log).await {
                 tracing::debug!(
                     container = %self.name,
                     %error,
@@ -169,8 +174,6 @@ impl InstanceContainer {
             if self.has_ended().await {
                 return;
             }
-            // After a reconnect, only new lines are requested.
-            tail = "0";
             time::sleep(RETRY_INTERVAL).await;
         }
     }

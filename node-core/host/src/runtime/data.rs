@@ -1,7 +1,10 @@
 //! Data folder of an instance. The folder is prepared before the program starts, snapshotted while
 //! the program runs, and snapshotted once more at its end.
 
+mod attachment;
 mod operations;
+mod originals;
+mod pause;
 
 use std::{
     io,
@@ -15,8 +18,8 @@ use std::{
 use covey_types::{
     Name, Wall,
     agent::{
-        AgentSpec, AgentState, DataFolder, DataOutcome, DataStart, ExitReason, LogStream,
-        RuntimeKind, SnapshotCause,
+        AgentSpec, AgentState, DataFolder, DataOutcome, DataStart, ExitReason, LogStream, Project,
+        Runtime, SnapshotCause,
     },
 };
 use tokio::{
@@ -25,14 +28,13 @@ use tokio::{
 };
 
 use super::{
-    folders::{DataFolders, FileOwners, SnapshotContext},
+    folders::{DataFolders, SnapshotContext},
     handoff::HandOffState,
     host_state::HostInner,
     instance::Instance,
     lifecycle::{TerminateOrder, ended_by},
-    process::tree::{self, GroupSignal, StoppedProcesses},
+    process::tree,
     programs::ProgramParts,
-    workload::Workload,
 };
 use crate::{event::HostEvent, log::InstanceLog, node_api::FetchError};
 
@@ -40,7 +42,8 @@ use crate::{event::HostEvent, log::InstanceLog, node_api::FetchError};
 #[derive(Debug)]
 pub(crate) struct InstanceFolder {
     folder: DataFolder,
-    owners: FileOwners,
+    /// Project whose containers use the folder; `None` for a program.
+    project: Option<Box<Project>>,
     stop_grace: Duration,
     /// Notified once the folder is open.
     opened: Notify,
@@ -48,7 +51,8 @@ pub(crate) struct InstanceFolder {
     has_ended: Mutex<bool>,
     /// `true` if the program ends because the agent moves to a different node.
     is_moving: AtomicBool,
-    /// `true` once a client has reached the program through its node.
+    /// `true` once a client has reached the program through its node. Always `true` for a stack,
+    /// whose clients bypass the node: by published ports, or from other containers.
     has_served: AtomicBool,
     /// Time of the latest client, or of the snapshot that followed the start; `None` before that
     /// snapshot.
@@ -59,15 +63,17 @@ pub(crate) struct InstanceFolder {
 impl InstanceFolder {
     /// Creates the state of an instance's folder; `None` if the specification has none.
     pub(crate) fn new(spec: &AgentSpec) -> Option<Self> {
-        let is_project = spec.runtime.kind() == RuntimeKind::Project;
+        let project =
+            if let Runtime::Project(project) = &spec.runtime { Some(project) } else { None };
+        let is_stack = project.is_some_and(|project| !project.standalone);
         Some(Self {
             folder: spec.data.clone()?,
-            owners: if is_project { FileOwners::Containers } else { FileOwners::Node },
+            project: project.map(|project| Box::new(Project::clone(project))),
             stop_grace: spec.stop_grace(),
             opened: Notify::new(),
             has_ended: Mutex::default(),
             is_moving: AtomicBool::new(false),
-            has_served: AtomicBool::new(false),
+            has_served: AtomicBool::new(is_stack),
             active_at: parking_lot::Mutex::default(),
             log: OnceLock::new(),
         })
@@ -109,7 +115,7 @@ impl InstanceFolder {
             Err(error) => {
                 host.report_data(name, DataOutcome::Done).await;
                 let is_local = !matches!(error, FetchError::Unavailable(_));
-                let error = format!("its data folder cannot be restored: {error}");
+                let error = format!("its data is not ready: {error}");
                 let reason = if is_local {
                     ExitReason::CannotRun { error }
                 } else {
@@ -139,13 +145,13 @@ impl InstanceFolder {
             let name = name.clone();
             let start = start.clone();
             let exclude = self.folder.exclude.clone();
-            let owners = self.owners;
+            let project = self.project.clone();
             let leftovers = host.programs.leftovers.clone();
             host.on_disk(move |folders| {
                 if let Some(since) = start.adopts_since {
                     folders.adopt_leftover(&name, &leftovers, since, start.set)?;
                 }
-                folders.open(&name, &start, &exclude, owners)
+                folders.open(&name, &start, &exclude, project.as_deref())
             })
         };
         let mut result = open().await;
@@ -265,21 +271,8 @@ impl InstanceFolder {
         let mut files = scanned_files;
         let mut pause = (host.programs.folders.now(), Duration::ZERO);
         if !host.programs.folders.catalog(name).is_unchanged(&files) {
-            let snapshot_time = host.programs.folders.now();
-            let pause_start = Instant::now();
-            let paused_commands = instance.execs.pause().await?;
-            let Some(stopped_processes) = pause_workload(instance).await? else { return Ok(false) };
-            let agent = name.clone();
-            let frozen_folder = host.on_disk(move |folders| folders.freeze(&agent)).await;
-            // Dropping the value resumes the processes outside of the group.
-            drop(stopped_processes);
-            drop(paused_commands);
-            resume_workload(instance).await;
-            pause = (snapshot_time, pause_start.elapsed());
-            let agent = name.clone();
-            let frozen_folder = frozen_folder?;
-            files =
-                host.on_disk(move |folders| folders.store_frozen(&agent, frozen_folder)).await?;
+            let Some(workload) = instance.workload() else { return Ok(false) };
+            (files, pause) = pause::read_instant(host, instance, &workload, files).await?;
         }
         let name = name.clone();
         let snapshot_context = self.snapshot_context(SnapshotCause::Running, Some(pause));
@@ -304,33 +297,6 @@ impl InstanceFolder {
     }
 }
 
-/// Pauses the program. Returns the stopped processes that are outside of its process group; `None`
-/// if no program runs.
-async fn pause_workload(instance: &Instance) -> io::Result<Option<StoppedProcesses>> {
-    match instance.workload() {
-        Some(Workload::Containers(containers)) => {
-            containers.pause().await.map_err(io::Error::other)?;
-            Ok(Some(StoppedProcesses::default()))
-        }
-        Some(Workload::Program(group)) => {
-            instance.signal(GroupSignal::Pause);
-            let stopped_processes = tree::stop_others(group).await;
-            if stopped_processes.is_err() {
-                instance.signal(GroupSignal::Resume);
-            }
-            stopped_processes.map(Some).map_err(io::Error::other)
-        }
-        None => Ok(None),
-    }
-}
-
-async fn resume_workload(instance: &Instance) {
-    match instance.workload() {
-        Some(Workload::Containers(containers)) => containers.resume().await,
-        Some(Workload::Program(_)) | None => instance.signal(GroupSignal::Resume),
-    }
-}
-
 /// Waits until the node states the snapshot with which the instance starts, and fetches the files
 /// of that snapshot.
 async fn receive_data(host: &HostInner, instance: &Instance) -> Result<DataStart, FetchError> {
@@ -346,6 +312,7 @@ async fn receive_data(host: &HostInner, instance: &Instance) -> Result<DataStart
         _state = handoff.wait_for_state() => {}
         result = prefetch(host, name) => result?,
     }
+    originals::check_return(host, name, handoff).await?;
     host.emit(HostEvent::Warm { name: name.clone(), epoch }).await;
     let state = handoff.wait_for_state().await;
     let start = state.as_ref().and_then(DataStart::from_state).ok_or_else(no_state)?;
@@ -409,5 +376,9 @@ pub(crate) async fn follow_folder(
             }
         }
     };
-    tokio::join!(report_start, take_snapshots);
+    tokio::join!(
+        report_start,
+        take_snapshots,
+        originals::expect_writes(host, name, &folder.folder)
+    );
 }

@@ -30,13 +30,19 @@ use covey_content::{ContentError, ContentStore, EvictionGuard, LinkSearch, Store
 use covey_os::{folder::create_private, volume, writers};
 use covey_types::{
     ContentId, Name, NodeId, Wall,
-    agent::{Catalog, DataOutcome, DataSnapshot, DataStart, Project, SnapshotCause, SnapshotFiles, Version},
+    agent::{
+        Catalog, DataOutcome, DataSnapshot, DataStart, Project, SnapshotCause, SnapshotFiles,
+        Version,
+    },
 };
 use parking_lot::{Mutex, RwLock};
 
 pub use self::places::PlaceGrant;
 use self::places::{FolderRequest, crash_point};
-pub(crate) use self::{access::{FileOwners, ProxySource}, places::{ContainerCheck, data_sources}};
+pub(crate) use self::{
+    access::{FileOwners, ProxySource},
+    places::{ContainerCheck, data_sources},
+};
 
 /// Data folders of this node; all methods block, except those that only read a catalog.
 #[derive(Debug)]
@@ -207,7 +213,12 @@ impl DataFolders {
     }
 
     /// Does the same as [`Self::open`] with the present places, and without an instance.
-    fn open_folder(&self, name: &Name, folder: &mut FolderUse, request: FolderRequest<'_>) -> io::Result<DataOutcome> {
+    fn open_folder(
+        &self,
+        name: &Name,
+        folder: &mut FolderUse,
+        request: FolderRequest<'_>,
+    ) -> io::Result<DataOutcome> {
         let FolderRequest { start, exclude, .. } = request;
         let path = self.agent_path(name);
         let has_files = self.folder_exists(name)? && path.join(FILES).is_dir();
@@ -259,7 +270,13 @@ impl DataFolders {
     }
 
     /// Replaces the files of a folder that was just snapshotted, and records that by `commit`.
-    fn replace_folder(&self, name: &Name, folder: &mut FolderUse, request: FolderRequest<'_>, commit: impl FnOnce(&mut Catalog)) -> io::Result<()> {
+    fn replace_folder(
+        &self,
+        name: &Name,
+        folder: &mut FolderUse,
+        request: FolderRequest<'_>,
+        commit: impl FnOnce(&mut Catalog),
+    ) -> io::Result<()> {
         let FolderRequest { start, exclude, owners } = request;
         let (agent_entry, path) = (self.agent_entry(name), self.agent_path(name));
         self.check_unedited(name)?;
@@ -315,10 +332,9 @@ impl DataFolders {
         let mut folder = agent_entry.folder.lock();
         let can_retire = || {
             let catalog = self.catalog(name);
-            catalog
-                .folder
-                .as_ref()
-                .is_some_and(|record| (!record.is_open() || self.has_grants(name)) && record.version == *version)
+            catalog.folder.as_ref().is_some_and(|record| {
+                (!record.is_open() || self.has_grants(name)) && record.version == *version
+            })
         };
         if folder.has_instance || !can_retire() || self.check_unused(name).is_err() {
             return Ok(());
@@ -392,7 +408,8 @@ impl DataFolders {
         if self.catalog(name).folder.as_ref().is_some_and(|folder| folder.is_open()) {
             return Ok(());
         }
-        let needed_bytes = if staged_path.is_dir() || self.has_grants(name) { 0 } else { files.size };
+        let needed_bytes =
+            if staged_path.is_dir() || self.has_grants(name) { 0 } else { files.size };
         let has_room = |needed_bytes: u64| {
             let room = volume::usable_room(&self.root);
             room.is_none_or(|(free, total)| {

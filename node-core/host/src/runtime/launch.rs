@@ -9,15 +9,15 @@ use tokio::sync::{mpsc, watch};
 
 use super::{
     agent::{EndpointServer, RunningAgent},
+    container::{cleanup, detached, places::check_no_container, project, proxy::ProxyContainer},
     ended_instances::EndedInstances,
-    stack_table::StackTable,
-    container::{detached, places::check_no_container, cleanup, project, proxy::ProxyContainer},
     folders::ProxySource,
     host_state::HostInner,
     lifecycle::TerminateOrder,
     process::tree,
     program::{files, run},
     programs::{ProgramParts, Programs},
+    stack_table::StackTable,
 };
 use crate::{config::HostConfig, container_network::ContainerNetworks, log::InstanceLog};
 
@@ -42,7 +42,14 @@ pub(crate) fn start_programs(
     let ended = Arc::new(EndedInstances::new(stacks));
     let proxy = ProxyContainer::new(config.node, config.guard.clone(), Arc::clone(&ended));
     let proxy = proxy.map(|proxy| -> Box<dyn ProxySource> { Box::new(proxy) });
-    let programs = Programs::start(config, Arc::clone(&ended), proxy, check_no_container, container_networks, tasks);
+    let programs = Programs::start(
+        config,
+        Arc::clone(&ended),
+        proxy,
+        check_no_container,
+        container_networks,
+        tasks,
+    );
     tasks.spawn(cleanup::run(ended, programs.node, programs.leftovers.clone()));
     files::sweep(&programs.work_dir, &programs.leftovers);
     programs
@@ -79,7 +86,8 @@ pub(crate) async fn run_process(
                 let Some((folder, start)) = attachment else { return Ok(()) };
                 folder.begin_trial(host, instance, start).await
             });
-            let run = project::run_to_end(programs, context, services, orders, started, begin_trial);
+            let run =
+                project::run_to_end(programs, context, services, orders, started, begin_trial);
             (run.await, false)
         }
         Runtime::Program(_) | Runtime::Builtin { .. } | Runtime::Endpoint { .. } => {

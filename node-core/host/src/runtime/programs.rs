@@ -23,13 +23,14 @@ use tokio::{
 use super::{
     ended_instances::EndedInstances,
     exec::ExecEnvironment,
-    folders::{DataFolders, ProxySource},
+    folders::{ContainerCheck, DataFolders, ProxySource},
     instance::Instance,
     job_meter::JobMeter,
     lifecycle::ProgramStartError,
     mailbox::Mailbox,
     memory, ports,
     process::spawner::Spawner,
+    stack_table::StackTable,
     starting::{PendingStarts, ProgramStart},
     workload::Workload,
 };
@@ -58,6 +59,7 @@ pub(crate) struct Programs {
     spawner: io::Result<Spawner>,
     groups: Arc<ProcessGroups>,
     pub(crate) ended: Arc<EndedInstances>,
+    pub(crate) stacks: Arc<StackTable>,
     pub(crate) container_networks: watch::Sender<ContainerNetworks>,
     starts: PendingStarts,
     /// Leases of exclusive agents.
@@ -182,14 +184,21 @@ impl Programs {
         config: HostConfig,
         ended: Arc<EndedInstances>,
         proxy: Option<Box<dyn ProxySource>>,
+        container_check: ContainerCheck,
         container_networks: watch::Sender<ContainerNetworks>,
         tasks: &TaskSet,
     ) -> Self {
         let groups = Arc::new(ProcessGroups::default());
         tasks.spawn_critical("memory limits", enforce_memory_limits(Arc::downgrade(&groups)));
 
-        let folders =
-            DataFolders::new(config.node, config.wall, &config.data_dir, config.content, proxy);
+        let folders = DataFolders::new(
+            config.node,
+            config.wall,
+            &config.data_dir,
+            config.content,
+            proxy,
+            container_check,
+        );
         Self {
             folders: Arc::new(folders),
             leftovers: Leftovers::new(config.home.join("leftovers"), config.wall),
@@ -202,6 +211,7 @@ impl Programs {
             job_meter: JobMeter::default(),
             tokens: ProgramTokens::default(),
             groups,
+            stacks: Arc::clone(&ended.stacks),
             ended,
             container_networks,
             starts: PendingStarts::default(),

@@ -1,6 +1,10 @@
 //! Processes or containers of a started instance, as snapshots and commands reach them.
 
-use std::{collections::{BTreeMap, BTreeSet}, fmt::Debug, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt::Debug,
+    sync::Arc,
+};
 
 use covey_types::{
     agent::{ProjectHealth, ServiceAction, ServiceStatus},
@@ -32,7 +36,8 @@ pub(crate) trait ContainerGroup: Debug + Send + Sync {
     fn resume(&self) -> BoxFuture<'_, Result<(), String>>;
 
     /// Starts, stops or restarts one service. The error states the cause and the remedy.
-    fn act<'a>(&'a self, name: &'a str, action: ServiceAction) -> BoxFuture<'a, Result<(), String>>;
+    fn act<'a>(&'a self, name: &'a str, action: ServiceAction)
+    -> BoxFuture<'a, Result<(), String>>;
 
     /// Prepares a command in the container of its service. The error lists the services.
     fn exec(

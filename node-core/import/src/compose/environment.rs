@@ -2,11 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use covey_types::{
-    Name,
-    agent::ProjectService,
-    secret::{SecretName},
-};
+use covey_types::{Name, agent::ProjectService, secret::SecretName};
 
 use super::{
     configs::FileEntry,
@@ -16,8 +12,8 @@ use super::{
 };
 use crate::{
     access::{self, VariableOrigins},
-    plan::{ImportNeed, ImportNoteKind, agent_name},
     files::FileRole,
+    plan::{ImportNeed, ImportNoteKind, agent_name},
     yaml::Yaml,
 };
 

@@ -50,7 +50,10 @@ pub(super) fn load(
 
 /// Returns the files that are merged into that of `source`: those that the user names, or else those
 /// that `docker compose up` would use in its folder.
-fn override_files(source: &ImportSource<'_>, variables: &Variables) -> Result<Vec<PathBuf>, String> {
+fn override_files(
+    source: &ImportSource<'_>,
+    variables: &Variables,
+) -> Result<Vec<PathBuf>, String> {
     let named = &source.options.overrides;
     let Some(folder) = source.folder.as_ref().filter(|_| named.is_empty()) else {
         return Ok(named.clone());

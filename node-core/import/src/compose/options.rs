@@ -133,7 +133,9 @@ impl ServiceReader<'_> {
         let (owner, access) = entry.split_once(':').unwrap_or((entry, "rw"));
         let definition = self.root.get("services").and_then(|services| services.get(owner));
         let Some(definition) = definition.filter(|it| !it.items_of("volumes").is_empty()) else {
-            return Err(format!("Covey cannot tell the volumes of {entry}; list them under the `volumes` of {name}"));
+            return Err(format!(
+                "Covey cannot tell the volumes of {entry}; list them under the `volumes` of {name}"
+            ));
         };
 
         let mut shared = ProjectService::default();

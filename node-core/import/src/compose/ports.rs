@@ -3,7 +3,8 @@
 use std::ops::RangeInclusive;
 
 use covey_types::agent::{
-    BindingProtocol, Port, PortBinding, PortProtocol, PortReach, ProjectService, PublishedPort, ServiceNetwork,
+    BindingProtocol, Port, PortBinding, PortProtocol, PortReach, ProjectService, PublishedPort,
+    ServiceNetwork,
 };
 
 use super::{keys, service::ServiceReader, values::text};

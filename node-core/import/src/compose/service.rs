@@ -159,10 +159,7 @@ impl ServiceReader<'_> {
     ) -> Result<RestartPolicy, String> {
         let (policy, attempts) = text.split_once(':').unwrap_or((text, ""));
         if !attempts.is_empty() {
-            self.note_changed(
-                name,
-                &format!("restart: the stack's limit applies, not {attempts}"),
-            );
+            self.note_changed(name, &format!("restart: the stack's limit applies, not {attempts}"));
         }
         match policy {
             "always" | "unless-stopped" | "any" => Ok(RestartPolicy::Permanent),

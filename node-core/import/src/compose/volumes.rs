@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use covey_types::agent::{Mount, MountClass, MountRecord, SystemPath, ProjectService};
+use covey_types::agent::{Mount, MountClass, MountRecord, ProjectService, SystemPath};
 
 use super::{
     service::ServiceReader,
@@ -41,9 +41,7 @@ impl ServiceReader<'_> {
                 None
             }
             Some("bind") => Some(self.folder(name, source)?),
-            None if source.starts_with(['.', '/', '~']) => {
-                Some(self.folder(name, source)?)
-            }
+            None if source.starts_with(['.', '/', '~']) => Some(self.folder(name, source)?),
             None | Some("volume") if source.is_empty() => {
                 let volume = Mount::anonymous_name(name, target);
                 self.note_changed(name, &format!("the volume at {target} gets the name {volume}"));
@@ -90,7 +88,8 @@ impl ServiceReader<'_> {
             } else {
                 self.parts.volume_sources.get(key).unwrap_or(key).clone()
             };
-            let class = class.parse().map_err(|error| format!("x-covey: mounts: {key}: {error}"))?;
+            let class =
+                class.parse().map_err(|error| format!("x-covey: mounts: {key}: {error}"))?;
             Ok((source, class))
         };
         stated.iter().map(read).collect()
@@ -139,7 +138,12 @@ impl ServiceReader<'_> {
     }
 
     /// Records a volume with a driver, or with `options` for the local driver.
-    fn driver_volume(&mut self, name: &str, volume: &str, options: Option<BTreeMap<String, String>>) {
+    fn driver_volume(
+        &mut self,
+        name: &str,
+        volume: &str,
+        options: Option<BTreeMap<String, String>>,
+    ) {
         let share = options.as_ref().and_then(MountRecord::share_in);
         // Every member can read a specification, so it gets no password.
         let driver_options = options.filter(|options| {
@@ -162,17 +166,23 @@ impl ServiceReader<'_> {
 fn tmpfs(target: &str, entry: &Yaml) -> Result<String, String> {
     let setting = |key: &str| entry.get("tmpfs")?.get(key);
     let size = setting("size").map(mebibytes).transpose()?.map(|mib| format!("size={mib}m"));
-    let mode = setting("mode").map(parse_value::<u32>).transpose()?.map(|it| format!("mode={it:o}"));
+    let mode =
+        setting("mode").map(parse_value::<u32>).transpose()?.map(|it| format!("mode={it:o}"));
     let access = entry.get("read_only").is_some_and(is_true).then(|| "ro".to_owned());
 
     let options: Vec<String> = [size, mode, access].into_iter().flatten().collect();
-    Ok(if options.is_empty() { target.to_owned() } else { format!("{target}:{}", options.join(",")) })
+    Ok(if options.is_empty() {
+        target.to_owned()
+    } else {
+        format!("{target}:{}", options.join(","))
+    })
 }
 
 /// Returns source, target and options; an unnamed volume has an empty source.
 fn split_volume(entry: &Yaml) -> Result<(&str, &str, Vec<&str>), String> {
     if let Some(target) = entry.text_of("target") {
-        let known = ["bind", "consistency", "read_only", "source", "target", "tmpfs", "type", "volume"];
+        let known =
+            ["bind", "consistency", "read_only", "source", "target", "tmpfs", "type", "volume"];
         let unknown = entry.pairs().iter().map(|(key, _)| key.as_str());
         let unknown = unknown.filter(|key| !known.contains(key) && !key.starts_with("x-"));
         let details = ["bind", "volume", "tmpfs"].into_iter().flat_map(|part| entry.pairs_of(part));

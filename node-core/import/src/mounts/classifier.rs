@@ -97,8 +97,8 @@ impl ImportedAgent {
     pub fn mount_obstacles(&self) -> Vec<String> {
         let is_known = |source: &String| self.mounts.iter().any(|mount| mount.source == *source);
         let unknown = self.mount_choices.keys().filter(|source| !is_known(source));
-        let unknown = unknown
-            .map(|source| format!("{} has no mount {source} with a class", self.spec.name));
+        let unknown =
+            unknown.map(|source| format!("{} has no mount {source} with a class", self.spec.name));
         self.mounts.iter().filter_map(|mount| mount.obstacle.clone()).chain(unknown).collect()
     }
 }
@@ -301,7 +301,8 @@ impl<'a> Classifier<'a> {
         }
 
         let total = self.used_bytes.saturating_add(self.bytes(source).unwrap_or(0));
-        let is_too_large = total > self.computer.room_bytes && self.enclosing_data(source).is_none();
+        let is_too_large =
+            total > self.computer.room_bytes && self.enclosing_data(source).is_none();
         let impediment = self.computer.impediment(facts, &self.mounted);
         impediment.or(is_too_large.then_some(MountReason::TooLarge)).map(|cause| cause.to_string())
     }
@@ -330,7 +331,9 @@ impl<'a> Classifier<'a> {
             (record.real_path.unwrap_or_else(|| source.to_owned()), record.disk)
         };
         let ((outer_path, outer_disk), (inner_path, inner_disk)) = (locate(outer), locate(inner));
-        outer != inner && outer_disk == inner_disk && path_within(&inner_path, &outer_path).is_some()
+        outer != inner
+            && outer_disk == inner_disk
+            && path_within(&inner_path, &outer_path).is_some()
     }
 
     fn is_new_and_outside(&self, source: &str, record: &MountRecord) -> bool {

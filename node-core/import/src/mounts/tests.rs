@@ -117,7 +117,11 @@ fn only_edits_that_move_files_need_the_home_computer() {
     }
 }
 
-fn plan(mounts: &str, choices: &[(&str, MountClass)], old: Option<&ImportedAgent>) -> ImportedAgent {
+fn plan(
+    mounts: &str,
+    choices: &[(&str, MountClass)],
+    old: Option<&ImportedAgent>,
+) -> ImportedAgent {
     let mut agent = unclassified(mounts);
     agent.mount_choices = choices.iter().map(|(path, class)| ((*path).into(), *class)).collect();
     let paths = project(&agent).mount_sources().into_iter().filter(|path| path.starts_with('/'));

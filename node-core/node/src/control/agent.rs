@@ -327,7 +327,7 @@ pub(super) async fn state(control: &Control, request: GetAgentState) -> ApiResul
 }
 
 /// Queries the node that runs an agent.
-async fn query_host<Q: PeerQuery>(
+pub(super) async fn query_host<Q: PeerQuery>(
     control: &Control,
     name: &Name,
     query: &Q,

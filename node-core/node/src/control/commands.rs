@@ -10,14 +10,14 @@
 use covey_core::{
     migration::{PlanView, RebalancePreview},
     node::{
-        AgentView, FailoverTargetView, NodeView, PlacementView, SpecVersionView, StatusView,
-        SuccessionView,
+        AgentView, FailoverTargetView, ImagesView, NodeView, PlacementView, SpecVersionView,
+        StatusView, SuccessionView,
     },
     pairing::PairingView,
     registry::{MemberView, NameCount, NamePage, NameQuery, NamespaceView},
     secrets::SecretView,
 };
-use covey_import::{ClusterFile, ImportComparison};
+use covey_import::{ClusterFile, FileDiff, ImportComparison, ImportPlan};
 use covey_raft::{AgentLeaseView, CoordinationView, RecoveryPreview};
 use covey_state::{
     balancer::{BalancerView, JobView, PreviewView, TaskPage, TaskView, TasksWaited},
@@ -73,12 +73,45 @@ commands! {
     "import.plan" import::plan: PlanImport => ImportPreview,
         Operator Read "Preview an import" "List the agents of a compose file, a Procfile or an MCP \
         configuration, and all that differs." ["docker", "compose", "procfile", "mcp"];
+    "import.classify" mount::classify: ClassifyImport => ImportPlan,
+        Operator Read "Classify the mounts of a plan" "Measure the folders and volumes of a plan, and \
+        decide which get snapshots." ["bind", "volume", "size"];
     "import.compare" import::compare: CompareImport => ImportComparison,
         Operator Read "Compare a file with the cluster" "List the agents and schedules that a plan \
         would add, change and remove." ["diff", "dry run", "apply"];
     "import.start" import::start: StartImport => Vec<ImportOutcome>,
         Operator T1 "Import a file" "Add and change the agents and schedules of a compose file, a \
         Procfile or an MCP configuration." ["apply", "docker", "compose", "procfile", "mcp", "yaml"];
+    "stack.text" stack_text::text: GetStackText => StackText,
+        Operator Read "Show the compose text of a stack" "Read the compose files of a stack, and \
+        the names of its variables." ["yaml", "env", "docker"];
+    "stack.plan" stack_text::plan: PlanStack => ImportPreview,
+        Operator Read "Preview a compose text" "List what a pasted or edited compose text would \
+        change." ["yaml", "diff", "dry run"];
+    "stack.apply" stack_text::apply: ApplyStack => Vec<ImportOutcome>,
+        Operator T1 "Add a compose stack" "Start a stack from pasted compose text, or update one \
+        from its edited text." ["docker", "yaml", "paste", "edit"];
+    "stack.compare_versions" stack_text::compare_versions: CompareStackVersions => Vec<FileDiff>,
+        Operator Read "Compare versions of a stack" "List the lines that differ between the compose \
+        texts of two versions." ["yaml", "diff", "history"];
+    "stack.compare_file" stack_text::compare_file: CompareStackFile => Vec<FileDiff>,
+        Operator Read "Compare a stack with its file" "List the lines in which the files on this \
+        computer differ from the text that runs." ["yaml", "diff", "compose"];
+    "stack.save_file" stack_text::save_file: SaveStackFile => (),
+        Operator T1 "Save a stack to its file" "Overwrite the compose and environment files of a \
+        stack with the text that runs." ["yaml", "write", "compose"];
+    "stack.list" stack::list: ListFoundStacks => FoundStacks,
+        Operator Read "List the stacks of Compose" "List the stacks that Docker Compose runs on \
+        each computer, and that Covey can adopt." ["adopt", "docker", "compose"];
+    "stack.progress" stack::progress: GetStackProgress => Vec<StackProgress>,
+        Observer Read "Show adoptions and releases" "Show the step of each adoption and release \
+        on this computer." ["adopt", "copy"];
+    "stack.preview_release" stack::preview_release: PreviewRelease => ReleasePreview,
+        Operator Read "Preview a release" "List the files that the release of a stack would \
+        change, and all that prevents it." ["docker", "compose"];
+    "stack.release" stack::release: ReleaseStack => ReleaseOutcome,
+        Operator T1 "Release a stack" "Stop a stack, and leave its data and images ready for \
+        Docker Compose." ["docker", "compose", "leave", "unadopt"];
     "cluster.export" import::export: ExportCluster => ClusterFile,
         Observer Read "Export agents and schedules" "Describe all agents and schedules as a compose \
         file." ["save", "git", "yaml", "apply"];
@@ -91,9 +124,21 @@ commands! {
     "agent.rollback" update::roll_back: RollBackAgent => Vec<FieldChange>,
         Operator T1 "Roll an agent back" "Return to an earlier version of an agent, with its \
         present data or that from before the update." ["undo", "revert", "previous"];
-    "agent.pull" update::pull: PullAgentImages => Vec<FieldChange>,
+    "agent.pull" image::pull: PullAgentImages => Vec<FieldChange>,
         Operator T1 "Update the images of an agent" "Pull the newest images under the tags of an \
         agent, and update it to them." ["upgrade", "docker", "latest", "digest"];
+    "agent.images" image::list: GetAgentImages => ImagesView,
+        Observer Read "List the images of an agent" "List the images of an agent, and their \
+        updates." ["docker", "outdated", "tags"];
+    "agent.check_images" image::check: CheckAgentImages => (),
+        Operator T0 "Look for newer images" "Ask the registries for newer images of an agent, \
+        without downloading them." ["docker", "outdated", "upgrade"];
+    "agent.set_updates" image::set_updates: SetAgentUpdates => (),
+        Operator T0 "Choose how images are updated" "Ignore the newer images of an agent, show \
+        them, or install them at night." ["automatic", "watchtower", "upgrade"];
+    "registry.login" image::log_in: LogInToRegistry => LoginStored,
+        Operator T0 "Add a registry login" "Store a login with which your computers pull private \
+        images." ["docker", "private", "ghcr"];
     "agent.stop" agent::stop: StopAgent => (),
         Operator T1 "Stop an agent" "Stop an agent and keep its specification."
         ["halt", "end", "pause", "suspend"];
@@ -141,8 +186,11 @@ commands! {
         Observer Read "Show an agent's methods" "Show the calls, errors and response times of each \
         method of an agent." ["profile", "latency", "messages", "slow"];
     "agent.services" agent::services: GetAgentServices => Vec<ServiceView>,
-        Observer Read "Show a project's services" "Show the state, restarts and memory of each \
-        service of a project." ["compose", "containers", "stack", "health"];
+        Observer Read "Show a stack's services" "Show the state, restarts and memory of each \
+        service of a stack." ["compose", "containers", "stack", "health"];
+    "stack.service" stack_service::act: ActOnService => (),
+        Operator T1 "Restart one service" "Start, stop or restart one service of a stack, while the \
+        others keep running." ["compose", "container"];
     "agent.tools" tool::list: ListTools => Vec<ToolView>,
         Observer Read "List the tools of MCP servers" "List or search the tools of MCP servers, with \
         their arguments." ["mcp", "assistant", "schema", "methods"] => Programs;
@@ -189,6 +237,12 @@ commands! {
     "data.restore" data::restore: RestoreData => SnapshotView,
         Operator T1 "Restore a snapshot" "Put back one path of a snapshot, or all its files; the \
         present files stay in the history." ["backup", "data", "undelete", "undo", "file"];
+    "data.edits" data::edits: ListEdits => Option<EditedFiles>,
+        Operator Read "List edited files" "List the edits in the original folders of a stack that it \
+        does not use yet." ["stack", "config", "changes"];
+    "data.send" data::send: SendEdits => EditedFiles,
+        Operator T1 "Send edited files" "Restart a stack with the files that were edited in its \
+        original folders." ["stack", "config", "conflict"];
     "data.discard" data::discard: DiscardData => (),
         Operator T1 "Discard a snapshot" "Delete the other side of a conflict, or the data of a \
         removed agent." ["data", "conflict", "space"];
@@ -198,6 +252,12 @@ commands! {
     "data.start" data::start: StartWithData => (),
         Operator T0 "Begin with existing files" "Start a new agent whose data is a copy of a folder."
         ["data", "folder", "migrate"];
+    "data.mounts" mount::list: ListMounts => Vec<MountView>,
+        Operator Read "Show a stack's mounts" "Show which folders and volumes have history, a second \
+        computer and a backup." ["bind", "volume", "protection"];
+    "data.set_mount" mount::set_class: SetMountClass => (),
+        Operator T1 "Change the class of a mount" "Choose whether a folder or volume gets snapshots, \
+        and follows its stack." ["bind", "volume", "share", "failover"];
     "data.export" data::export: ExportData => WrittenSnapshot,
         Operator T0 "Export an agent with its data" "Write the newest snapshot and the specification \
         to a folder outside Covey." ["backup", "disk", "nightly"];

@@ -15,7 +15,7 @@ pub use self::folder::{FolderEntry, FolderListing, ListFolder};
 use super::{ApiResult, Control, core::up_to, requests::requests_with};
 pub use crate::operations::backup::{BackupError, view::*};
 use crate::operations::backup::{
-    export, files,
+    edits, export, files,
     history::{self, History},
     replace,
 };
@@ -41,6 +41,10 @@ requests_with! {
     GetDataHistory
     /// Starts a waiting agent from the best reachable snapshot, without later changes.
     AcceptDataLoss
+    /// Lists the files that were edited in the original folders of a stack, and that it lacks.
+    ListEdits
+    /// Restarts a stack with the files that were edited in its original folders.
+    SendEdits
 }
 
 requests_with! {
@@ -161,6 +165,14 @@ pub(super) async fn accept_loss(
     request: AcceptDataLoss,
 ) -> ApiResult<DataWaitView> {
     Ok(history::accept_loss(&control.node, request.name).await?)
+}
+
+pub(super) async fn edits(control: &Control, request: ListEdits) -> ApiResult<Option<EditedFiles>> {
+    Ok(edits::list(&control.node, &request.name).await?)
+}
+
+pub(super) async fn send(control: &Control, request: SendEdits) -> ApiResult<EditedFiles> {
+    Ok(edits::send(&control.node, &control.data, request.name).await?)
 }
 
 pub(super) async fn files(control: &Control, request: ListDataFiles) -> ApiResult<FileListing> {

@@ -8,7 +8,7 @@ use std::{collections::BTreeMap, env, fs, io, path::Path};
 use covey_import::{
     ClusterFile, FileFormat, ImportComparison, ImportError, ImportOptions, ImportPlan,
 };
-use covey_types::Name;
+use covey_types::{Name, agent::MountClass};
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
 use ts_rs::TS;
@@ -48,7 +48,7 @@ pub struct FileIdentity {
 }
 
 /// Plans the import of a file, and starts nothing.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
 pub struct PlanImport {
@@ -56,6 +56,10 @@ pub struct PlanImport {
     pub path: String,
     /// Contents of a file whose folder is unknown.
     pub text: Option<String>,
+    /// Project of Compose to adopt. Its containers name the file if `path` is empty.
+    pub stack: Option<String>,
+    /// Texts of the files that this computer cannot read, by absolute path.
+    pub files: Option<BTreeMap<String, String>>,
     /// Values for the references in the file. Of the node's environment, only `HOME` is used.
     pub variables: Option<BTreeMap<String, String>>,
     /// Beginning of the name of each agent.
@@ -64,6 +68,8 @@ pub struct PlanImport {
     pub profiles: Option<Vec<String>>,
     /// Names of the variables that do not become secrets.
     pub plain: Option<Vec<String>>,
+    /// Classes of mounts, by source.
+    pub mounts: Option<BTreeMap<String, MountClass>>,
 }
 
 /// Plan of a file, or the reason why the file has no plan.
@@ -130,19 +136,43 @@ fn identify_text(name: &Path, text: &str) -> FileIdentity {
 }
 
 pub(super) async fn plan(control: &Control, request: PlanImport) -> ApiResult<ImportPreview> {
-    let PlanImport { path, text, variables, prefix, profiles, plain } = request;
-    let home = env::home_dir().map(|home| ("HOME".to_owned(), home.display().to_string()));
-    let environment = home.into_iter().chain(variables.unwrap_or_default()).collect();
-    let [profiles, plain] = [profiles, plain].map(Option::unwrap_or_default);
-    let options = ImportOptions { environment, prefix, profiles, plain, overrides: Vec::new() };
-    let read = move || {
-        Ok(match text {
-            Some(text) => covey_import::plan_text(Path::new(&path), text, &options),
-            None => covey_import::plan_file(&local_folder(&path)?, &options),
-        })
+    let PlanImport { path, text, stack, files, variables, prefix, profiles, plain, mounts } =
+        request;
+    let files = files.into_iter().flatten().map(|(path, text)| (path.into(), Some(text)));
+    let mut options = ImportOptions {
+        environment: variables.unwrap_or_default(),
+        prefix,
+        profiles: profiles.unwrap_or_default(),
+        plain: plain.unwrap_or_default(),
+        name: stack,
+        files: files.collect(),
+        ..ImportOptions::default()
     };
-    Ok(match blocking(read).await? {
-        Ok(plan) => {
+
+    let mut plan = if let Some(text) = text {
+        let home = env::home_dir().map(|home| ("HOME".to_owned(), home.display().to_string()));
+        options.environment = home.into_iter().chain(options.environment).collect();
+        blocking(move || Ok(covey_import::plan_text(Path::new(&path), text, &options))).await?
+    } else {
+        let is_labelled = path.is_empty() && options.name.is_some();
+        let file = if is_labelled { None } else { Some(local_folder(&path)?) };
+        Box::pin(apply::stacks::plan_file(&control.node, file, options)).await
+    };
+
+    if let Ok(plan) = &mut plan {
+        plan.choose_mounts(mounts.unwrap_or_default());
+    }
+    preview(control, plan).await
+}
+
+/// Compares a plan with the cluster, or reports why there is no plan.
+pub(super) async fn preview(
+    control: &Control,
+    plan: Result<ImportPlan, ImportError>,
+) -> ApiResult<ImportPreview> {
+    Ok(match plan {
+        Ok(mut plan) => {
+            apply::classify(&control.node, &mut plan).await?;
             let (_, comparison) = contents::compare(&control.node, &plan).await?;
             ImportPreview { plan: Some(plan), comparison: Some(comparison), error: None }
         }

@@ -6,12 +6,12 @@ use ts_rs::TS;
 
 use super::{ApiResult, Control, requests::requests_with};
 pub use crate::{
-    operations::stacks::ReleasePreview,
+    operations::apply::stacks::ReleasePreview,
     work::stacks::{StackProgress, StackStep, found::FoundStack},
 };
 use crate::{
-    operations::{
-        apply::PlanError,
+    operations::apply::{
+        PlanError,
         stacks::{self, ReleasePlan},
     },
     work::stacks::found::FoundStacksQuery,

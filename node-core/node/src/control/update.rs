@@ -19,7 +19,7 @@ use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, requests::requests_with};
 use crate::{
-    operations::{backup::replace, mounts::abandoned_folder, stack_text},
+    operations::{apply::stack_text, backup::replace, mounts::abandoned_folder},
     work::images::{ImageAction, ask_host},
 };
 

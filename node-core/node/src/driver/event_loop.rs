@@ -388,7 +388,9 @@ impl Driver {
             DriverRequest::View { reply } => drop(reply.send(self.view())),
             DriverRequest::Watched => {}
             DriverRequest::Stop { reason } => self.leave(reason, Command::Leave).await,
-            DriverRequest::Detach { reason, kind } => self.leave(reason, Command::Detach(kind)).await,
+            DriverRequest::Detach { reason, kind } => {
+                self.leave(reason, Command::Detach(kind)).await
+            }
             DriverRequest::Kill => return Some(StopCause::Killed),
             #[cfg(test)]
             DriverRequest::Break => panic!("an invariant is violated"),

@@ -24,7 +24,7 @@ use crate::{
         models::Models,
         wake::WakeOnLan,
     },
-    work::{exec::ExecSessions, jobs::Jobs, maps::Maps, messages::Messages},
+    work::{exec::ExecSessions, jobs::Jobs, maps::Maps, messages::Messages, stacks::Stacks},
 };
 
 /// Components of a node other than the event loop; cheap to clone.
@@ -49,6 +49,7 @@ pub(crate) struct NodeParts {
     pub(crate) jobs: Jobs,
     pub(crate) maps: Maps,
     pub(crate) execs: ExecSessions,
+    pub(crate) stacks: Stacks,
     pub(crate) gateway: Gateway,
     pub(crate) https: Https,
     pub(crate) mcp: McpServers,

@@ -46,6 +46,7 @@ impl ShellProblems {
         problems.extend(snapshots::problems(&parts.content.damaged()));
         problems.extend(panics::problem(me, &parts.supervisor.recent_panics()));
         problems.extend(ports::problem(me, &parts.gateway.blocked_ports()));
+        problems.extend(parts.stacks.problems());
         problems.extend(https::problem(me, &parts.https.faults()));
         problems.extend(models::failed_copies(me, &parts.model_copies.views()));
         let (names, copies) = (parts.models.save_error(), parts.model_copies.save_error());

@@ -133,6 +133,9 @@ impl ViewPublisher {
             let tools = self.tools.get(agent.replica_of.as_ref().unwrap_or(&agent.id)).copied();
             let load = self.loads.get(&agent.id).copied().unwrap_or_default();
             agent.traffic = load.view(agent.kind, tools);
+            if let Some((traffic, spec)) = agent.traffic.as_mut().zip(node.spec(&agent.id)) {
+                traffic.is_partial = spec.compose_project().is_some();
+            }
         }
         agents
     }

@@ -5,6 +5,7 @@ mod error;
 mod mount_classes;
 mod mount_facts;
 pub(crate) mod stack_text;
+pub(crate) mod stacks;
 mod steps;
 
 use covey_import::{ImportAction, ImportComparison, ImportPlan, ImportSubject};

@@ -1,10 +1,12 @@
 //! History, restore and export of the data folders of agents.
 
+pub(crate) mod edits;
 mod error;
 pub(crate) mod export;
 pub(crate) mod files;
 pub(crate) mod history;
 pub(crate) mod paths;
+pub(crate) mod protection;
 pub(crate) mod refresh;
 pub(crate) mod replace;
 mod running;

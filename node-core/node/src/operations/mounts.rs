@@ -3,10 +3,7 @@
 use covey_core::Node;
 use covey_types::agent::AgentSpec;
 
-use crate::{
-    NodeHandle,
-    work::mounts::MountsQuery,
-};
+use crate::{NodeHandle, work::mounts::MountsQuery};
 
 /// Describes a mounted folder whose files a service would no longer find after an edit to `spec`,
 /// with the remedy.

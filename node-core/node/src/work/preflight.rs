@@ -73,7 +73,10 @@ async fn check_in_rounds(base: Base, results: CheckResults) {
     let asks_engine = |requirement: &Requirement| {
         matches!(
             requirement,
-            Requirement::Image(_) | Requirement::Engine | Requirement::EngineSpace
+            Requirement::Image(_)
+                | Requirement::Engine
+                | Requirement::EngineSpace
+                | Requirement::ShareVolume { .. }
         )
     };
     tokio::join!(

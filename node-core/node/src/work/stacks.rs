@@ -6,7 +6,7 @@
 //!
 //! # Not here
 //!
-//! The plans, and the steps up to those points: [`operations::stacks`](crate::operations::stacks).
+//! The plans, and the steps up to those points: [`apply::stacks`](crate::operations::apply::stacks).
 
 pub(crate) mod found;
 pub(crate) mod journal;

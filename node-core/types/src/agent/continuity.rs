@@ -184,7 +184,8 @@ fn volume_uses(project: &Project) -> Vec<VolumeUse<'_>> {
                 service: name,
                 source,
                 path: path.trim_end_matches('/'),
-                is_own_volume: !source.starts_with('/') && !project.external_volumes.contains(source),
+                is_own_volume: !source.starts_with('/')
+                    && !project.external_volumes.contains(source),
                 is_writable: options.split(',').all(|option| option != "ro"),
             });
         }

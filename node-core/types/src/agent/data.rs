@@ -26,6 +26,7 @@ pub struct DataFolder {
     /// Patterns of files that are not copied, relative to the folder, such as `cache/**`.
     pub exclude: Vec<String>,
     /// Delay from the last message of the agent's node until another node takes over, in seconds.
+    /// For a stack, it is raised to 15 if lower: its containers have to stop first.
     pub takeover_after_s: u64,
     /// Maximum age of the changes that a takeover may lose, in seconds; raised to three snapshot
     /// intervals if lower. Older changes that exist on only one computer are reported as a problem.
@@ -165,6 +166,8 @@ pub enum DataOperation {
     Close(Holder),
     /// Deletes the closed folder, provided that it still equals this version.
     Retire(Version),
+    /// Permits replacing the edited folder, provided that it still equals this version.
+    ReleaseEdits(Version),
     /// Deletes the files that were kept ready for a takeover.
     EndStandby,
     /// Deletes snapshots.

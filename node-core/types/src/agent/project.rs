@@ -3,11 +3,21 @@
 //! The model is that of the Compose specification. A single container is a project of one service:
 //! see [`Project::standalone`].
 
+mod binding;
 mod check;
+mod compose_container;
+mod document;
+mod engine_option;
+mod lease;
 mod mount;
+mod mount_class;
+mod mount_place;
+mod names;
+mod network;
 mod service;
 mod standalone;
 mod status;
+mod system_path;
 #[cfg(test)]
 mod tests;
 
@@ -19,25 +29,34 @@ use std::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
+pub use binding::{BindingProtocol, PortBinding};
+pub use compose_container::{ComposeContainer, ComposeMount, ComposeState};
+pub use document::{InlineFile, ProjectDocument};
+pub use lease::{LeaseTimes, StackLease};
 pub use mount::Mount;
+pub use mount_class::{DataRoot, MountClass, MountReason, MountRecord, path_within};
+pub use names::AdoptedContainer;
+pub use network::{NetworkEndpoint, NetworkSubnet, ProjectNetwork};
 pub use service::{
     ProjectService, PublishedPort, ServiceCheck, ServiceCondition, ServiceGpus, ServiceNetwork,
-    ServicePrivileges, ServiceUlimit, UdpPort,
+    ServicePrivileges, ServiceUlimit,
 };
-pub use status::{ProjectHealth, ServicePhase, ServiceStatus};
+pub use status::{ProjectHealth, ServiceAction, ServicePhase, ServiceStatus};
+pub use system_path::SystemPath;
 
+use super::image::UpdatePolicy;
 use crate::{
     DurationExt as _,
     agent::{AgentLimits, AgentSpec, DataFolder, Isolation, Port, RestartPolicy, Runtime},
-    ids::Name,
+    ids::{Name, NodeId},
     secret::SecretName,
 };
 
-/// Containers that start, stop and move together. Their names and ports are private to the project.
+/// Containers that start, stop and move together.
 ///
 /// The rest of the specification applies as follows; [`Project::into_spec`] fills it in:
-/// - `ports` are the published ports. Each leads to one service: [`ProjectService::ports`]. The
-///   engine publishes it on loopback, at its `number` or else at a free one.
+/// - `ports` are those of the gateway. Each leads to one service, [`ProjectService::ports`], through
+///   one of its `bindings`, or else through loopback, at its `number` or at a free one.
 /// - `secrets` are those of all services; a service gets only its own.
 /// - `data` holds the named volumes.
 /// - `limits.memory_mib` and `limits.cpu_percent` apply to each service without a limit of its own.
@@ -49,8 +68,7 @@ use crate::{
 pub struct Project {
     /// Services by name: letters, digits, `.`, `_` and `-`.
     pub services: BTreeMap<String, ProjectService>,
-    /// Names of volumes that exist in the engine already, and stay on their computer. All other
-    /// named volumes are in the data folder.
+    /// Names of volumes that the project does not own: they exist in the engine already.
     #[serde(default)]
     pub external_volumes: BTreeSet<String>,
     /// `true` if the only service is treated like a program: it gets `PORT` and `COVEY_DATA`, also in
@@ -59,6 +77,31 @@ pub struct Project {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     #[ts(as = "Option<bool>", optional)]
     pub standalone: bool,
+    /// Name of the project in Compose, from which containers and networks get the names and labels
+    /// that Compose gives them; `None`: their names are private to the node.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub compose_name: Option<String>,
+    /// Networks by key, except those that have only default values.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[ts(as = "Option<BTreeMap<String, ProjectNetwork>>", optional)]
+    pub networks: BTreeMap<String, ProjectNetwork>,
+    /// Stored classes of the mounts, by source; see [`Project::mount_class`].
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[ts(as = "Option<BTreeMap<String, MountRecord>>", optional)]
+    pub mounts: BTreeMap<String, MountRecord>,
+    /// Computer to which the paths and engine volumes of the mounts refer.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub home: Option<NodeId>,
+    /// Compose text from which the project was made.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub document: Option<Box<ProjectDocument>>,
+    /// Reaction to newer images; `None`: that of the previous version, or else a notice.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub updates: Option<UpdatePolicy>,
 }
 
 impl Project {
@@ -76,7 +119,7 @@ impl Project {
     #[must_use]
     pub fn into_spec(self, name: Name, ports: Vec<Port>) -> AgentSpec {
         let secrets = self.secrets().into_iter().cloned().collect();
-        let data = (!self.data_volumes().is_empty()).then(DataFolder::default);
+        let data = (!self.data_roots().is_empty()).then(DataFolder::default);
         let stage_time = |stage: &Vec<&str>| {
             let services = stage.iter().filter_map(|name| self.services.get(*name));
             let longest = services.map(ProjectService::stop_grace).max().unwrap_or_default();
@@ -110,15 +153,17 @@ impl Project {
         sources.filter(|name| self.is_data_volume(name)).collect()
     }
 
-    /// Returns `true` if the source of a volume is in the data folder.
+    /// Returns `true` for a named volume of the class data.
     #[must_use]
     pub fn is_data_volume(&self, source: &str) -> bool {
-        !source.starts_with('/') && !self.external_volumes.contains(source)
+        !source.starts_with('/') && self.mount_class(source) == MountClass::Data
     }
 
-    /// Returns the folders, files and devices of the node that the services use.
+    /// Returns the folders, files and devices of the node that the services use, except data.
     pub fn node_paths(&self) -> impl Iterator<Item = &str> {
-        self.services.values().flat_map(ProjectService::node_paths)
+        let paths = self.services.values().flat_map(ProjectService::node_paths);
+        // Newer systems have no `/etc/timezone`, which many files mount and no program needs.
+        paths.filter(|path| self.mount_class(path) != MountClass::Data && *path != "/etc/timezone")
     }
 
     /// Returns the service to which the agent's port `name` leads, and the port in that service.
@@ -159,6 +204,10 @@ impl Project {
 
     /// Returns the isolation of the least isolated service.
     pub(super) fn isolation(&self) -> Isolation {
-        self.services.values().map(ProjectService::isolation).min().unwrap_or(Isolation::Full)
+        // With names of its own choice, a project can join the networks of other containers.
+        let has_names =
+            self.compose_name.is_some() || !self.networks.is_empty() || !self.mounts.is_empty();
+        let limit = if has_names { Isolation::SharedPaths } else { Isolation::Full };
+        self.services.values().map(ProjectService::isolation).fold(limit, Ord::min)
     }
 }

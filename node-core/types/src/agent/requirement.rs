@@ -4,10 +4,13 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::{agent::{
-    AgentSpec, Program, ProjectService, Runtime, RuntimeKind, UnprotectedPlace, image::PinnedImage,
-    relative_program,
-}, ids::NodeId};
+use crate::{
+    agent::{
+        AgentSpec, Program, ProjectService, Runtime, RuntimeKind, UnprotectedPlace,
+        image::PinnedImage, relative_program,
+    },
+    ids::NodeId,
+};
 
 /// Thing that an agent needs on its computer. Agents that need the same thing share one check.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -85,8 +88,13 @@ impl AgentSpec {
             }
             Runtime::Project(project) => {
                 let images = project.services.values().map(ProjectService::pinned_image);
-                let paths = project.mount_requirements().into_iter().chain(project.node_paths().map(path));
-                paths.chain(images.map(Requirement::Image)).chain([Requirement::Engine]).chain(self.port_requirement()).collect()
+                let paths =
+                    project.mount_requirements().into_iter().chain(project.node_paths().map(path));
+                paths
+                    .chain(images.map(Requirement::Image))
+                    .chain([Requirement::Engine])
+                    .chain(self.port_requirement())
+                    .collect()
             }
         }
     }

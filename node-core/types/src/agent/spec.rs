@@ -477,12 +477,13 @@ impl AgentSpec {
     /// With a data folder, the program ends before the hand-off, and the hand-off may then fail. An
     /// exclusive agent therefore has no hand-off: it releases its lease, and continues elsewhere
     /// from the last snapshot. An agent that does not restart after every exit also continues from
-    /// the last snapshot.
+    /// the last snapshot, unless it has original folders, which are checked before it stops.
     #[must_use]
     pub fn hands_over_state(&self) -> bool {
-        let is_permanent = self.restart.policy == RestartPolicy::Permanent;
+        let resumes =
+            self.restart.policy == RestartPolicy::Permanent || self.home_of_data().is_some();
         match self.data {
-            Some(_) => is_permanent && self.class != PartitionClass::Exclusive,
+            Some(_) => resumes && self.class != PartitionClass::Exclusive,
             None => self.handoff.state,
         }
     }

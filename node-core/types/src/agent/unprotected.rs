@@ -6,7 +6,8 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::agent::{
-    AgentSpec, DataSnapshot, Mount, MountClass, PlacementStrategy, Project, Runtime, SystemPath, runtime::is_absolute_path,
+    AgentSpec, DataSnapshot, Mount, MountClass, PlacementStrategy, Project, Runtime, SystemPath,
+    runtime::is_absolute_path,
 };
 
 /// Place to which an agent may write, and that no snapshot, export, rollback or move includes.
@@ -132,7 +133,10 @@ impl Project {
         select: impl Fn(&Mount<'_>) -> bool,
     ) -> Vec<UnprotectedPlace> {
         let mounts = self.service_mounts().filter(select).filter(|mount| {
-            matches!(self.mount_class(mount.source), MountClass::NetworkShare | MountClass::StaysHere)
+            matches!(
+                self.mount_class(mount.source),
+                MountClass::NetworkShare | MountClass::StaysHere
+            )
         });
         let places: BTreeSet<_> = mounts.map(|mount| self.place(mount.source)).collect();
         places.into_iter().collect()
@@ -151,7 +155,8 @@ impl Project {
 #[must_use]
 pub fn may_hold_data(path: &str) -> bool {
     // A program may well keep its files in a temporary folder.
-    is_absolute_path(path) && (SystemPath::of(path).is_none() || matches!(path, "/dev/shm" | "/tmp"))
+    is_absolute_path(path)
+        && (SystemPath::of(path).is_none() || matches!(path, "/dev/shm" | "/tmp"))
 }
 
 #[cfg(test)]

@@ -146,6 +146,16 @@ kinds! {
     EngineSilent "engine_silent" Critical;
     /// A disk with a folder or the containers of an agent is full, or almost full.
     AgentDiskFull "agent_disk_full" Warning;
+    /// A container that Covey did not start can write to the data of a stack.
+    ForeignContainer "foreign_container" Critical;
+    /// A stack has continued without its original folders.
+    OriginalsOutdated "originals_outdated" Notice;
+    /// The original folders of a stack have changes that keep it from returning to them.
+    OriginalsEdited "originals_edited" Warning;
+    /// A service has a newer image under its tag.
+    UpdateAvailable "update_available" Notice;
+    /// Automatic updates wait for consent to a mount that no rollback restores.
+    UpdatesPaused "updates_paused" Warning;
 }
 
 impl ProblemKind {

@@ -71,11 +71,14 @@ fn describe(engine: &Docker) -> BTreeSet<String> {
         let found: Value = serde_json::from_str(&text).unwrap();
         names.insert(found["Id"].as_str().unwrap().to_owned(), name);
 
-        let fields = "Config HostConfig Mounts Image Driver Internal Attachable EnableIPv6 Options Labels";
+        let fields =
+            "Config HostConfig Mounts Image Driver Internal Attachable EnableIPv6 Options Labels";
         for field in fields.split(' ').chain((name == "shop_back").then_some("IPAM")) {
             flatten(&format!("{name}/{field}"), &found[field], &mut lines);
         }
-        for (network, endpoint) in found["NetworkSettings"]["Networks"].as_object().into_iter().flatten() {
+        for (network, endpoint) in
+            found["NetworkSettings"]["Networks"].as_object().into_iter().flatten()
+        {
             for field in ["Aliases", "IPAMConfig"] {
                 flatten(&format!("{name}/{network}/{field}"), &endpoint[field], &mut lines);
             }

@@ -60,7 +60,8 @@ fn proxy_and_the_stacks_behind_it_are_adopted_one_by_one() {
 
     let archive = home.path("traefik.tar").display().to_string();
     let mut tar = Command::new("sh");
-    tar.args(["-c", r#"tar -chf "$0" traefik /lib*/ld-linux*"#, &archive]).current_dir(program.parent().unwrap());
+    tar.args(["-c", r#"tar -chf "$0" traefik /lib*/ld-linux*"#, &archive])
+        .current_dir(program.parent().unwrap());
     assert!(tar.status().unwrap().success());
     engine.run(&["import", "--change", r#"ENTRYPOINT ["/traefik"]"#, &archive, "traefik:3"]);
 
@@ -107,7 +108,8 @@ fn proxy_and_the_stacks_behind_it_are_adopted_one_by_one() {
 /// Waits until everybody gets the wiki, and only the home network the admin page.
 fn await_routes(home: &Household, desk: &Computer) {
     let device = Lan::address(Household::DEVICE).to_string();
-    let requests = [(&*device, "wiki"), (&*device, "admin"), (OUTSIDER, "wiki"), (OUTSIDER, "admin")];
+    let requests =
+        [(&*device, "wiki"), (&*device, "admin"), (OUTSIDER, "wiki"), (OUTSIDER, "admin")];
     for port in [80, 443] {
         let statuses = || requests.map(|(client, host)| get(home, desk, client, port, host));
         await_eq("Traefik applies its rules", statuses, [200, 200, 200, 403]);

@@ -33,6 +33,7 @@ const PLACEMENT_REASONS = {
   requested: "requested",
   relation: "a related agent stopped",
   update: "another version",
+  attached: "kept running while Covey restarted",
 } as const satisfies Record<Exclude<PlacementReason, "spare">, string>;
 
 /** Outcome of an instance; `runs` until it ends. */

@@ -145,6 +145,7 @@ impl Replica {
                 | NodeRecordKey::Later(_)
                 | NodeRecordKey::StartFailure(_)
                 | NodeRecordKey::Unmet
+                | NodeRecordKey::Images(_)
                 | NodeRecordKey::Spare(_)
                 | NodeRecordKey::Forwarding(_)
                 | NodeRecordKey::Snapshot(_)

@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
     agent::{
-        AgentSpec, ExitReason, Port, PortProtocol, PortReach, Program, Project, ProjectService,
-        PortBinding, PublishedPort, Runtime, ServiceNetwork, SpecError,
+        AgentSpec, ExitReason, Port, PortBinding, PortProtocol, PortReach, Program, Project,
+        ProjectService, PublishedPort, Runtime, ServiceNetwork, SpecError,
     },
     ids::Name,
 };
@@ -158,7 +158,11 @@ fn stacks_of_two_computers_share_a_port_at_which_their_hosts_do_not_listen() {
         let service = ProjectService {
             image: "web".to_owned(),
             ports: vec![PublishedPort { name: "web".to_owned(), target: Some(80) }],
-            bindings: vec![PortBinding { number: Some(8_080), target: 80, ..PortBinding::default() }],
+            bindings: vec![PortBinding {
+                number: Some(8_080),
+                target: 80,
+                ..PortBinding::default()
+            }],
             ..ProjectService::default()
         };
         let project = Project {

@@ -1,7 +1,7 @@
 //! Commands that replace the specification of an existing agent.
 
 use covey_types::{
-    agent::{AgentSpec, ContinuityError, Intent, SpecError, image::ImageDigests},
+    agent::{AgentSpec, ContinuityError, Intent, SpecError, image::ServiceImages},
     certificate::Role,
     event::EventKind,
     ids::{Name, NodeId},
@@ -71,7 +71,10 @@ impl Supervision {
         let keeps_instances = is_up && !gains_folder && (is_unchanged || is_guarded);
         // A chosen node that is off does not keep a user from changing the agent.
         let is_pin_off = pin.is_some_and(|node| !view.membership.is_present(node));
-        if !(keeps_instances && keeps_pin && (is_unchanged || is_pin_off)) {
+        // Neither do original folders to which it cannot return.
+        let is_pin_barred = is_pin_off && pin == spec.home_of_data()
+            || pin.is_some_and(|node| Lineage::of(&name, view).originals_exclusion(node).is_some());
+        if !(keeps_pin && (is_pin_barred || keeps_instances && (is_unchanged || is_pin_off))) {
             self.check_pin(&spec, &name, &restart, view)?;
         }
 
@@ -145,7 +148,7 @@ impl Supervision {
         Ok(())
     }
 
-    /// Adds `digests` to the images of an agent of `actor`, without a new version or a restart.
+    /// Adds the pins of `images` to an agent of `actor`, without a new version or a restart.
     ///
     /// Does nothing during an update, whose instances may run other images, or before this node has
     /// synchronized, when it could overwrite a later specification.
@@ -153,19 +156,28 @@ impl Supervision {
         &self,
         actor: NodeId,
         name: &Name,
-        digests: &ImageDigests,
+        images: &ServiceImages,
         gossip: &GossipState,
         out: &mut Outbox,
     ) {
         let Some(present) = spec_of(gossip, name) else { return };
         let mut spec = AgentSpec::clone(present);
-        spec.runtime.fill_digests(digests);
+        spec.runtime.fill_pins(images);
         let is_at_rest =
             self.is_settled() && Update::of(gossip, name).is_none_or(|update| update.is_complete());
         let is_own = owner_of(gossip, name) == Some(actor);
         if is_at_rest && is_own && spec != **present && spec.check().is_ok() {
             versions::rewrite_latest(spec, gossip, out);
         }
+    }
+}
+
+/// Records in `spec` the images of the latest version from which it goes back to earlier ones.
+pub(super) fn skip_abandoned_images(spec: &mut AgentSpec, gossip: &GossipState) {
+    let versions = versions::versions_of(gossip, &spec.name);
+    let images: Vec<_> = versions.iter().map(|version| version.spec.runtime.images()).collect();
+    if let Some((latest, earlier)) = images.split_last() {
+        spec.runtime.skip_abandoned_images(latest, earlier);
     }
 }
 
@@ -186,6 +198,8 @@ pub(super) fn check_continuity(
     if fallback.is_some_and(|fallback| **fallback.spec == *spec) {
         return Ok(());
     }
+
+    super::local_files::check_at_home(spec, &previous.spec, view)?;
 
     // Concurrent edits can leave data under the name of an instance that no longer exists.
     let has_stranded_data = spec.instances().next().is_some_and(|first| {

@@ -5,9 +5,9 @@ use std::{ops::RangeInclusive, sync::Arc, time::Duration};
 use covey_state::cluster_state::LeaseUpdate;
 use covey_types::{
     DurationExt as _,
-    agent::{RestartPolicy,
+    agent::{
         AgentExit, AgentPhase, AgentSpec, AgentStatus, ExitConsequence, ExitReason, PartitionClass,
-        ProjectHealth, StackLease,
+        ProjectHealth, RestartPolicy, StackLease,
     },
     event::{EventKind, PlacementReason},
     ids::{Epoch, Name},

@@ -69,7 +69,11 @@ impl FailedStart {
         let is_missing = |requirement: &Requirement| {
             matches!(
                 requirement,
-                Requirement::Program { .. } | Requirement::Folder(_) | Requirement::Path(_)
+                Requirement::Program { .. }
+                    | Requirement::Folder(_)
+                    | Requirement::Path(_)
+                    | Requirement::Disk { .. }
+                    | Requirement::Share { .. }
             ) && unmet_of(view.gossip, me).is_some_and(|unmet| unmet.contains_key(requirement))
         };
         if awaits_secret || spec.requirements().iter().any(is_missing) {

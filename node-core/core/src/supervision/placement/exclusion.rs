@@ -37,6 +37,15 @@ pub enum Exclusion {
     /// The data of the agent was written on this other system.
     #[error("the data stays on {0}, unless the agent lists its systems (`--os`)")]
     DataSystem(String),
+    /// The data is only in the original folders on another node.
+    #[error("has no copy of the stack's original folders yet")]
+    NoCopyOfOriginals,
+    /// The original folders on the node have changes about which a person has to decide.
+    #[error("the original folders have changes to use or discard first; see `covey status`")]
+    OriginalsEdited,
+    /// The original folders on the node have no snapshot since the stack left them.
+    #[error("the original folders are not checked for changes yet")]
+    OriginalsUnchecked,
     /// The agent requires a different architecture.
     #[error("the agent does not support {0}")]
     Arch(String),
@@ -98,6 +107,9 @@ pub enum Exclusion {
     /// An agent that must not share the node is there.
     #[error("{0}, which must run on a different computer, runs there")]
     AntiAffinity(Name),
+    /// A stack on the home computer of the agent uses this network or container of the agent.
+    #[error("{0} uses {1} too, so both stay on their computer")]
+    SharedWith(Name, String),
 }
 
 /// Returns the constraints that exclude `candidate` regardless of other agents; empty if the node

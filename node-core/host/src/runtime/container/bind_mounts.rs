@@ -12,7 +12,7 @@ use std::{
 
 use covey_types::{
     Name,
-    agent::{Mount, Project, UnprotectedPlace, image::reference},
+    agent::{Mount, Project, UnprotectedPlace},
 };
 use serde::Deserialize;
 use serde_json::Value;
@@ -52,7 +52,7 @@ pub(crate) async fn abandoned_folder(old: &Project, new: &Project) -> Option<Str
             let starts_empty = if let Some(later) = later {
                 later.source.starts_with('/') && !is_filled(later.source).await
             } else {
-                let image = reference(&service.image, service.digest.as_deref());
+                let image = service.image_reference();
                 new.services.contains_key(name) && declares_volume(&image, target).await
             };
             if starts_empty && is_filled(source).await {

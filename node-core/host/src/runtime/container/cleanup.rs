@@ -18,7 +18,7 @@ use tokio::{
 use super::{
     CHECK_INTERVAL, ENGINE_RESTART_TIMEOUT, RETRY_INTERVAL,
     engine::{Engine, EngineError, NODE_LABEL, no_response, node_filter},
-    };
+};
 use crate::{
     leftovers::{LeftoverOrigin, Leftovers},
     runtime::{

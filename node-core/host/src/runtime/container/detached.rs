@@ -30,7 +30,9 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
 pub(crate) async fn running(stacks: &StackTable) -> Vec<Name> {
     let check = |record: Arc<StackRecord>| async move {
         let name = &record.spec.name;
-        if !stacks.has_ended(name).await && timeout(SEARCH_TIMEOUT, is_up(&record)).await == Ok(true) {
+        if !stacks.has_ended(name).await
+            && timeout(SEARCH_TIMEOUT, is_up(&record)).await == Ok(true)
+        {
             return Some(name.clone());
         }
         stacks.mark_ended(name).await;

@@ -18,9 +18,10 @@ use covey_types::NodeId;
 use http_body_util::{BodyExt as _, Full, Limited};
 use hyper::{
     Method, Request, Response, StatusCode,
-    body::Incoming,
+    body::{Body, Incoming},
     client::conn::http1,
     header::{CONTENT_TYPE, HOST},
+    http::request,
 };
 use hyper_util::rt::TokioIo;
 use serde::{Deserialize, de::DeserializeOwned};
@@ -228,14 +229,14 @@ impl Engine {
         self.send(method, path, "application/json", body).await
     }
 
-    /// Posts a tar archive, and waits for the whole response.
+    /// Sends a tar archive, and waits for the whole response.
     pub(super) async fn upload(
         &self,
+        method: Method,
         path: &str,
-        archive: &'static [u8],
+        archive: Bytes,
     ) -> Result<(), EngineError> {
-        let request =
-            self.send(Method::POST, path, "application/x-tar", Bytes::from_static(archive));
+        let request = self.send(method, path, "application/x-tar", archive);
         let response = async { read(request.await?).await };
         timeout(REQUEST_TIMEOUT, response).await.map_err(no_response)?.map(drop)
     }
@@ -247,6 +248,20 @@ impl Engine {
         content_type: &str,
         body: Bytes,
     ) -> Result<Response<Incoming>, EngineError> {
+        let request = Request::builder().method(method).uri(path);
+        self.exchange(request.header(CONTENT_TYPE, content_type), Full::new(body)).await
+    }
+
+    /// Like [`Self::request`], with any headers and body.
+    pub(super) async fn exchange<B>(
+        &self,
+        request: request::Builder,
+        body: B,
+    ) -> Result<Response<Incoming>, EngineError>
+    where
+        B: Body<Data = Bytes> + Send + 'static,
+        B::Error: std::error::Error + Send + Sync + 'static,
+    {
         let stream = connect(&self.socket).await.map_err(no_response)?;
         let (mut sender, connection) =
             http1::handshake(TokioIo::new(stream)).await.map_err(no_response)?;
@@ -254,13 +269,7 @@ impl Engine {
         self.connections.spawn(async move {
             let _reported = connection.await;
         });
-        let request = Request::builder()
-            .method(method)
-            .uri(path)
-            .header(HOST, "localhost")
-            .header(CONTENT_TYPE, content_type)
-            .body(Full::new(body))
-            .map_err(no_response)?;
+        let request = request.header(HOST, "localhost").body(body).map_err(no_response)?;
         let response = sender.send_request(request).await.map_err(no_response)?;
         let status = response.status();
         if status.is_success() || status == StatusCode::NOT_MODIFIED {

@@ -67,7 +67,8 @@ impl Inspection {
     /// Returns the values that the container got for some secrets, which may have changed since.
     pub(super) fn secrets(&self, names: &[SecretName]) -> AgentSecrets {
         let with_value = |name: &SecretName| {
-            let mut variables = self.config.env.iter().flatten().filter_map(|it| it.split_once('='));
+            let mut variables =
+                self.config.env.iter().flatten().filter_map(|it| it.split_once('='));
             let (_, value) = variables.find(|(variable, _)| *variable == name.variable())?;
             Some((name.clone(), SecretValue::new(value.to_owned()).ok()?))
         };
@@ -114,12 +115,17 @@ impl Engine {
             pending.extend(frame.into_data().unwrap_or_default());
             while let Some(end) = pending.iter().position(|byte| *byte == b'\n') {
                 let event = serde_json::from_slice::<TimedEvent>(pending.drain(..=end).as_slice());
-                match event.ok().filter(|it| it.time_ns > started_ns).map(|it| it.action).as_deref() {
+                match event.ok().filter(|it| it.time_ns > started_ns).map(|it| it.action).as_deref()
+                {
                     Some("stop") => return true,
                     // Podman 4.3 often omits that event, but cleans up a second time after a stop.
                     Some("cleanup") if is_cleaned_up => return true,
-                    Some("cleanup") => (is_cleaned_up, deadline) = (true, Instant::now() + EVENT_TIMEOUT),
-                    Some("die") if !description.is_null() && !is_cleaned_up => deadline = start + SIGNAL_TIMEOUT,
+                    Some("cleanup") => {
+                        (is_cleaned_up, deadline) = (true, Instant::now() + EVENT_TIMEOUT)
+                    }
+                    Some("die") if !description.is_null() && !is_cleaned_up => {
+                        deadline = start + SIGNAL_TIMEOUT
+                    }
                     Some("kill") => deadline = start + SIGNAL_TIMEOUT,
                     Some(_) | None => {}
                 }

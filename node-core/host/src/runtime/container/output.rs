@@ -1,11 +1,6 @@
 //! Output of containers, as the engine sends it: frames of both streams, each with a timestamp.
 
-use std::{
-    fs::File,
-    io::Write as _,
-    path::PathBuf,
-    sync::Arc,
-};
+use std::{fs::File, io::Write as _, path::PathBuf, sync::Arc};
 
 use chrono::DateTime;
 use covey_os::clock;
@@ -212,7 +207,8 @@ mod tests {
 
     #[test]
     fn reader_continues_within_a_second_without_a_gap_or_a_repetition() {
-        let frames = [frame(1, 1, "a\n"), frame(1, 2, "b\n"), frame(1, 2, "c\n"), frame(1, 3, "d\n")];
+        let frames =
+            [frame(1, 1, "a\n"), frame(1, 2, "b\n"), frame(1, 2, "c\n"), frame(1, 3, "d\n")];
 
         let (_, position) = decode(OutputPosition::default(), &frames[..2].concat(), 99);
         let (lines, _) = decode(position, &frames[1..].concat(), 99);

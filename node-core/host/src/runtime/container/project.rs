@@ -22,7 +22,9 @@ mod volumes;
 
 use std::{collections::BTreeSet, future::pending, io, sync::Arc, time::Duration};
 
-use covey_types::agent::{AgentSpec, ExitReason, LogStream, Project, ServiceCondition, ServicePhase};
+use covey_types::agent::{
+    AgentSpec, ExitReason, LogStream, Project, ServiceCondition, ServicePhase,
+};
 use futures::{
     TryStreamExt as _,
     future::{BoxFuture, join_all},
@@ -71,7 +73,9 @@ pub(crate) async fn run_to_end(
 
     let reason = match result {
         // An update that cannot begin fails here, and does not move the services that still run.
-        Err(ProgramStartError::CannotRun(error)) if keeps_running => ExitReason::NotStarted { error },
+        Err(ProgramStartError::CannotRun(error)) if keeps_running => {
+            ExitReason::NotStarted { error }
+        }
         result => result.unwrap_or_else(ExitReason::from),
     };
     if !context.instance.is_detaching() {
@@ -118,11 +122,11 @@ async fn run(
     context.attach(workload);
 
     let instance = RunningProject { programs, context, project, containers, ports, kept };
-    let Some(reason) = instance.follow( orders, started).await else {
+    let Some(reason) = instance.follow(orders, started).await else {
         context.instance.execs.close().await;
         return Ok(ExitReason::Stopped);
     };
-    instance.retire( &reason).await;
+    instance.retire(&reason).await;
     Ok(reason)
 }
 

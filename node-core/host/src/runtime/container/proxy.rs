@@ -140,8 +140,7 @@ impl Engine {
         match self.call(Method::GET, &format!("/images/{EMPTY_IMAGE}/json"), None).await {
             Err(EngineError::Missing(_)) => {
                 let path = format!("/images/create?fromSrc=-&repo={EMPTY_IMAGE}");
-                self.upload(Method::POST, &path, bytes::Bytes::from_static(EMPTY_ARCHIVE))
-                    .await
+                self.upload(Method::POST, &path, bytes::Bytes::from_static(EMPTY_ARCHIVE)).await
             }
             result => result.map(drop),
         }

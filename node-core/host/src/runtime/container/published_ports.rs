@@ -26,7 +26,8 @@ const SCAN_INTERVAL: Duration = Duration::from_mins(1);
 /// Interval between attempts to reach an engine.
 const CONNECT_INTERVAL: Duration = Duration::from_secs(5);
 /// Path of the events that change ports: `{"event":["create","start","die"]}`, URL-encoded.
-const EVENTS: &str = "/events?filters=%7B%22event%22%3A%5B%22create%22%2C%22start%22%2C%22die%22%5D%7D";
+const EVENTS: &str =
+    "/events?filters=%7B%22event%22%3A%5B%22create%22%2C%22start%22%2C%22die%22%5D%7D";
 
 /// Entry of the engine's list of containers.
 #[derive(Debug, Deserialize)]
@@ -78,7 +79,8 @@ pub(crate) async fn describe_conflict(project: &str, numbers: &[u16]) -> Option<
     let engine = Engine::find().await.ok()?;
     let containers: Vec<ListedPublisher> = engine.get("/containers/json").await.ok()?;
 
-    let mut others = containers.iter().filter(|it| it.label(Project::COMPOSE_LABEL) != Some(project));
+    let mut others =
+        containers.iter().filter(|it| it.label(Project::COMPOSE_LABEL) != Some(project));
     others.find_map(|container| {
         let number = container.open_ports().find(|number| numbers.contains(number))?;
         let name = container.names.first()?.trim_start_matches('/');

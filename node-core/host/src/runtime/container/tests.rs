@@ -41,7 +41,7 @@ fn engine<const COUNT: usize>(
 }
 
 #[tokio::test]
-async fn missing_image_is_pulled_and_its_error_is_that_of_the_engine() {
+async fn error_of_a_pull_is_that_of_the_engine() {
     let pull = concat!(
         r#"{"status":"Downloading","progressDetail":{"current":1048576,"total":3145728},"id":"a"}"#,
         "\r\n",
@@ -49,18 +49,17 @@ async fn missing_image_is_pulled_and_its_error_is_that_of_the_engine() {
         "\n",
     );
     let folder = tempfile::tempdir().unwrap();
-    let responses = [("404 Not Found", r#"{"message":"no such image"}"#), ("200 OK", pull)];
+    let responses = [("200 OK", pull)];
     let (engine, requests) = engine(&folder, responses);
     let logs = AgentLogStore::new(NodeId([7; 32]), || Wall(7), folder.path().join("logs"));
     let name = Name::new("a").unwrap();
 
-    let result = engine.ensure_image("ada/notes", &logs.open(&name)).await;
+    let result = engine.pull("ada/notes", None, Some(&logs.open(&name))).await;
 
     let error = result.unwrap_err().to_string();
     assert_eq!(error, "the image ada/notes cannot be pulled: no image for arm64");
     let requests = requests.await.unwrap();
-    assert_eq!(requests[0], "GET /images/ada/notes/json HTTP/1.1");
-    assert_eq!(requests[1], "POST /images/create?fromImage=ada/notes:latest HTTP/1.1");
+    assert_eq!(requests[0], "POST /images/create?fromImage=ada/notes:latest HTTP/1.1");
 }
 
 /// An earlier process of the node may have requested the removal before its end.
@@ -102,18 +101,16 @@ async fn exit_during_an_outage_of_the_engine_is_not_clean() {
 }
 
 #[tokio::test]
-async fn digest_is_that_of_all_architectures_and_one_that_the_registry_has() {
+async fn digest_of_a_pin_is_that_of_all_architectures() {
     let [own, index] = ["a", "b"].map(|digit| format!("sha256:{}", digit.repeat(64)));
     let names = [&own, &index].map(|digest| format!("docker.io/library/nginx@{digest}"));
-    let description: &str = serde_json::json!({ "RepoDigests": names }).to_string().leak();
-    let not_found = r#"{"message":"manifest unknown"}"#;
+    let description: &str =
+        serde_json::json!({ "Id": own, "RepoDigests": names }).to_string().leak();
+    let podman = ("200 OK\r\nLibpod-Api-Version: 4", "");
+    let [image, single, list] = [description, r#"{"manifests":null}"#, r#"{"manifests":[{}]}"#]
+        .map(|body| ("200 OK", body));
+    let folder = tempfile::tempdir().unwrap();
+    let (engine, _requests) = engine(&folder, [image, podman, single, list]);
 
-    for (pull, expected) in [(("200 OK", ""), Some(index)), (("404 Not Found", not_found), None)] {
-        let folder = tempfile::tempdir().unwrap();
-        let manifests = [r#"{"manifests":null}"#, r#"{"manifests":[{}]}"#];
-        let [single, list] = manifests.map(|body| ("200 OK", body));
-        let (engine, _requests) = engine(&folder, [("200 OK", description), single, list, pull]);
-
-        assert_eq!(engine.digest("nginx:1").await.unwrap(), expected);
-    }
+    assert_eq!(engine.pin_of("nginx:1", &own).await.unwrap().digest, Some(index));
 }

@@ -126,7 +126,7 @@ impl Engine {
             return Ok(None);
         }
         let mut containers = self.listed_containers().await?;
-        containers.retain(|it| scope != WriterScope::Adoption || !it.is_twin_in(project));
+        containers.retain(|it| scope != WriterScope::Adoption || !it.is_service_of(project));
 
         let spec = spec.clone();
         let find = move || {
@@ -185,7 +185,7 @@ impl ListedContainer {
         let Runtime::Project(project) = &spec.runtime else { return None };
         let name = self.name();
         // A stopped one has the name of Covey's container, and may start at the next boot.
-        if self.is_twin_in(project) && (self.is_active() || !name.ends_with(RENAMED_SUFFIX)) {
+        if self.is_service_of(project) && (self.is_active() || !name.ends_with(RENAMED_SUFFIX)) {
             return Some(format!(
                 "Docker Compose has created the container {name}; run `docker compose down` in the \
                  stack's folder (without `-v`), and then `covey restart {}` if the stack is down",
@@ -237,7 +237,7 @@ impl ListedContainer {
         let is_duplicate = self.is_active()
             && self.label(ONE_OFF_LABEL) == Some("False")
             && self.label("covey.agent").is_none()
-            && ((scope == WriterScope::Home && self.is_twin_in(project))
+            && ((scope == WriterScope::Home && self.is_service_of(project))
                 || self.is_copy_of(project, project.services.get(name)?, scope));
         is_duplicate.then(|| name.to_owned())
     }
@@ -264,7 +264,7 @@ impl ListedContainer {
     }
 
     /// Returns `true` if Compose has created the container for a service of `project`.
-    fn is_twin_in(&self, project: &Project) -> bool {
+    fn is_service_of(&self, project: &Project) -> bool {
         project.compose_name.is_some()
             && self.label(Project::COMPOSE_LABEL) == project.compose_name.as_deref()
             && self.label(SERVICE_LABEL).is_some_and(|name| project.services.contains_key(name))

@@ -20,6 +20,8 @@ use tokio::{sync::mpsc, task::spawn_blocking, time::timeout};
 
 use super::engine::{Engine, EngineError, no_response};
 
+/// Label with the files that were copied into a container from its compose text, one on each line.
+pub(super) const INLINE_FILES_LABEL: &str = "covey.files";
 /// Paths whose files are temporary by convention, or belong to the engine. `/tmp` is not among them,
 /// because some servers keep their data there by default.
 const TEMPORARY_PATHS: [&str; 7] =
@@ -86,7 +88,10 @@ impl Engine {
             serde_json::from_slice(&body.map_err(no_response)?.to_bytes()).map_err(no_response)?;
 
         let mounts = description.get("Mounts").and_then(Value::as_array).into_iter().flatten();
-        let mounts: Vec<&str> = mounts.filter_map(|it| it.get("Destination")?.as_str()).collect();
+        let mut mounts: Vec<&str> =
+            mounts.filter_map(|it| it.get("Destination")?.as_str()).collect();
+        let inline_files = description.pointer(&format!("/Config/Labels/{INLINE_FILES_LABEL}"));
+        mounts.extend(inline_files.and_then(Value::as_str).unwrap_or_default().lines());
         Ok(select(&changes.unwrap_or_default(), &mounts))
     }
 

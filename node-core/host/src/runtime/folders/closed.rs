@@ -34,7 +34,11 @@ impl DataFolders {
 
         // An absent disk or container engine is no sign of a change.
         let path = self.path(name);
-        let is_absent = || self.proxy_for(name).is_err() || self.places(name).is_err() || !(path.is_dir() || self.has_grants(name));
+        let is_absent = || {
+            self.proxy_for(name).is_err()
+                || self.places(name).is_err()
+                || !(path.is_dir() || self.has_grants(name))
+        };
         if folder.has_instance || is_absent() {
             return false;
         }

@@ -94,7 +94,8 @@ impl DataFolders {
         }
 
         let capture = self.capture(files, SnapshotContext::without_instance(replacement.cause))?;
-        let catalog = self.update(name, |catalog| catalog.replace(self.node, base, replacement, &capture))?;
+        let catalog =
+            self.update(name, |catalog| catalog.replace(self.node, base, replacement, &capture))?;
 
         // People look into their own folders, also while the stack is stopped.
         let start = DataStart {

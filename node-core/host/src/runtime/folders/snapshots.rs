@@ -135,11 +135,17 @@ impl DataFolders {
         &self,
         name: &Name,
         scanned: Option<ContentId>,
-        read: impl Fn(&ContentStore, &Name, ScanSource<'_>, Option<ContentId>) -> Result<T, ContentError>,
+        read: impl Fn(
+            &ContentStore,
+            &Name,
+            ScanSource<'_>,
+            Option<ContentId>,
+        ) -> Result<T, ContentError>,
     ) -> io::Result<T> {
         let (path, catalog) = (self.path(name), self.catalog(name));
         let (proxy, places) = (self.proxy_for(name)?, self.places(name)?);
-        let has_stamps = !is_on_tmpfs(&path) && !places.iter().map(OutsidePlace::path).any(is_on_tmpfs);
+        let has_stamps =
+            !is_on_tmpfs(&path) && !places.iter().map(OutsidePlace::path).any(is_on_tmpfs);
         let last = scanned.or(catalog.folder_snapshot().map(|snapshot| snapshot.files.content));
         let last = last.filter(|_| has_stamps);
 

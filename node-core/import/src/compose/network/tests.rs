@@ -61,7 +61,8 @@ fn gateway_gets_no_port_that_the_file_restricts() {
 fn copy_with_a_prefix_shares_no_name_with_its_original() {
     let options = ImportOptions { prefix: Name::new("test").ok(), ..ImportOptions::default() };
 
-    let spec = read("container_name: db", "networks: { default: { name: own } }", &options).unwrap();
+    let spec =
+        read("container_name: db", "networks: { default: { name: own } }", &options).unwrap();
 
     let project = spec.compose_project().unwrap();
     assert_eq!(project.container_name("", "a"), "test-db");

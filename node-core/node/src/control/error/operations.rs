@@ -41,7 +41,12 @@ impl BackupError {
             Self::NotDiscardable { .. } => {
                 "No action is needed: the history is thinned out in time."
             }
-            Self::NotWaiting { .. } => "Look at the state of the agent again.",
+            Self::EditsClash { .. } => {
+                "Restore the conflict, or restore single files of it and discard the rest."
+            }
+            Self::NotWaiting { .. } | Self::NoEdits { .. } => {
+                "Look at the state of the agent again."
+            }
             Self::InProgress { .. } => "Wait until that command has ended.",
             Self::NotReplaced { .. } => "Remove that cause, and try again.",
             Self::Unconfirmed { .. } => {

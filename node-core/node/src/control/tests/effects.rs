@@ -7,6 +7,7 @@ mod data;
 mod https;
 mod import;
 mod model_keys;
+mod stack_text;
 
 use std::{cell::RefCell, collections::BTreeSet};
 
@@ -58,6 +59,8 @@ async fn every_command_has_its_documented_effect() {
     model_keys::model_keys(&otter).await;
     import::import(&otter).await;
     import::files(&otter).await;
+    import::hand_overs(&otter).await;
+    Box::pin(stack_text::stack_text(&otter)).await;
     data::data(&otter).await;
     cluster_state::coordination(&otter).await;
     cluster_state::settings(&otter).await;

@@ -132,6 +132,7 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
                 PlacementReason::Relation => "a related agent stopped",
                 PlacementReason::Update => "another version",
                 PlacementReason::Spare => "as a spare, while its computer does not answer",
+                PlacementReason::Attached => "its containers kept running while Covey restarted",
             };
             sentence![agent(name), " starts on ", origin, ": ", reason]
         }

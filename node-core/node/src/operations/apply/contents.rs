@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use covey_core::{Node, node::AgentView};
+use covey_host::WriterScope;
 use covey_import::{
     ClusterContents, ExistingAgent, ImportComparison, ImportPlan, ImportScope, ImportedSchedule,
     ImportedTask,
@@ -16,7 +17,10 @@ use covey_state::{
 use covey_types::{Name, NodeId, agent::AgentSpec, job::JobSpec, secret::SecretName};
 
 use super::PlanError;
-use crate::{NodeHandle, Views, operations::mounts::abandoned_folder, work::schedules::Calendar};
+use crate::{
+    NodeHandle, Views, operations::apply::stack_text, operations::mounts::abandoned_folder,
+    work::schedules::Calendar,
+};
 
 /// Returns the contents of the cluster, and their comparison with `plan`.
 pub(crate) async fn compare(
@@ -26,9 +30,7 @@ pub(crate) async fn compare(
     for agent in &plan.agents {
         agent.spec.check()?;
     }
-    let supplied = plan.agents.iter().flat_map(|agent| &agent.secrets);
-    let supplied: Vec<SecretName> = supplied.map(|secret| secret.name.clone()).collect();
-    let mut contents = read(handle, supplied).await?;
+    let mut contents = read_for(handle, plan).await?;
     if !matches!(plan.scope, ImportScope::Listed | ImportScope::File { namespace: None, .. }) {
         contents.schedules = schedules(handle).await?;
     }
@@ -54,10 +56,32 @@ pub(crate) async fn compare(
         let is_stopped = agent.is_stopped || old.is_some_and(|old| old.is_stopped);
         let is_here = agent.spec.placement.shared_folders || computer.is_none_or(|on| *on == here);
         if is_here && !is_stopped {
-            comparison.obstacles.extend(Box::pin(covey_host::other_writer(&agent.spec)).await);
+            let own_scope = WriterScope::of(&agent.spec, handle.id());
+            let scope = agent.adoption.as_ref().map_or(own_scope, |_| WriterScope::Adoption);
+            comparison
+                .obstacles
+                .extend(Box::pin(covey_host::other_writer(&agent.spec, scope)).await);
         }
+        comparison.obstacles.extend(agent.adoption.iter().flat_map(|it| it.obstacles.clone()));
     }
     Ok((contents, comparison))
+}
+
+/// Reads all but the schedules, with the secrets and compose texts that `plan` would replace.
+pub(crate) async fn read_for(
+    handle: &NodeHandle,
+    plan: &ImportPlan,
+) -> Result<ClusterContents, PlanError> {
+    let supplied = plan.agents.iter().flat_map(|agent| &agent.secrets);
+    let supplied: Vec<SecretName> = supplied.map(|secret| secret.name.clone()).collect();
+    let mut contents = read(handle, supplied).await?;
+
+    for agent in &plan.agents {
+        let Some(old) = contents.agent(&agent.spec.name) else { continue };
+        let text = stack_text::load(handle, &old.spec).await?;
+        contents.texts.extend(text.map(|text| (agent.spec.name.clone(), text)));
+    }
+    Ok(contents)
 }
 
 /// Reads all but the schedules, with the values of the secrets `opened`.
@@ -90,6 +114,8 @@ pub(crate) async fn read(
     Ok(ClusterContents {
         agents: specs.into_iter().map(agent).collect(),
         schedules: Vec::new(),
+        texts: BTreeMap::new(),
+        node: Some(handle.id()),
         computers: views.nodes.iter().map(|node| node.name.clone()).collect(),
         secrets,
     })

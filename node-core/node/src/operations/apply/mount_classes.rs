@@ -13,7 +13,7 @@ use crate::NodeHandle;
 pub(crate) async fn classify(node: &NodeHandle, plan: &mut ImportPlan) -> Result<(), PlanError> {
     let contents = contents::read(node, Vec::new()).await?;
     let here = node.view_now().await?.status.name.clone();
-    Box::pin(crate::operations::stacks::examine(plan, &contents, &here)).await;
+    Box::pin(super::stacks::examine(plan, &contents, &here)).await;
 
     for agent in &mut plan.agents {
         let project = project_of(&agent.spec).filter(|_| agent.has_mount_classes());
@@ -67,8 +67,11 @@ async fn gather(
             // Without a grant the data is in the node's folder, and not in the place of that name.
             Some(stored) => {
                 let path = stored.data_path(stored.data_root_of(source).0);
-                let is_in_place = path.is_none_or(|path| grants.iter().any(|it| it.data_path == path));
-                let stays_data = |class: &MountClass| [*class, stored.mount_class(source)] == [MountClass::Data; 2];
+                let is_in_place =
+                    path.is_none_or(|path| grants.iter().any(|it| it.data_path == path));
+                let stays_data = |class: &MountClass| {
+                    [*class, stored.mount_class(source)] == [MountClass::Data; 2]
+                };
                 is_in_place && agent.mount_choices.get(source).is_some_and(|it| !stays_data(it))
             }
         };

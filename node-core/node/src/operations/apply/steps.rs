@@ -19,7 +19,11 @@ use futures::future::BoxFuture;
 use tokio::time::{sleep, timeout};
 
 use super::ImportOutcome;
-use crate::{NodeHandle, Views, base::requests::AskError};
+use crate::{
+    NodeHandle, Views,
+    base::requests::AskError,
+    operations::{apply::stack_text, apply::stacks},
+};
 
 /// Interval between two checks of a starting agent; short beside the start of a container.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
@@ -95,8 +99,22 @@ async fn apply_agent(
     planned: &ImportedAgent,
     contents: &ClusterContents,
 ) -> Result<(), String> {
+    let mut planned = planned.clone();
+    let stored = stack_text::store(commands.node(), &mut planned, contents).await;
+    stored.map_err(|error| format!("Its compose text was not stored: {error}."))?;
+    let planned = &planned;
+
     let mut new_secrets = planned.secrets.clone();
     new_secrets.retain(|secret| !contents.has_secret(&secret.name, &secret.value));
+
+    let old_spec = contents.agent(&planned.spec.name).map(|old| &old.spec);
+    if let (Some(adoption), None) = (&planned.adoption, old_spec) {
+        set_secrets(commands, new_secrets).await?;
+        return stacks::adopt(commands, &planned.spec, adoption).await;
+    }
+    let grant = stacks::grant(commands.node(), &contents.complete(&planned.spec), old_spec).await;
+    grant.map_err(|error| format!("Nothing was changed: {error}."))?;
+
     let before = view_now(commands).await?.agents.clone();
     let change = async {
         match contents.agent(&planned.spec.name) {

@@ -54,6 +54,12 @@ pub enum BackupError {
     /// The snapshot is the newest, or part of a history.
     #[error("the snapshot {id} is neither a conflict nor the last of a removed agent")]
     NotDiscardable { id: String },
+    /// The stack uses all files of its original folders, or has no such folders.
+    #[error("there are no edited files to send to {name}")]
+    NoEdits { name: Name },
+    /// The edited files cannot be combined with the current data: choose one side.
+    #[error("the edited files cannot be sent to {name}, because {reason}")]
+    EditsClash { name: Name, reason: String },
     /// The agent does not wait for a person.
     #[error("the agent {name} does not wait for a lost computer")]
     NotWaiting { name: Name },

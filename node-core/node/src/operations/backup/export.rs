@@ -41,7 +41,10 @@ use super::{
     target::{self, LOCK_FILE},
     view::{ImportedData, LeftOutPaths, WrittenSnapshot},
 };
-use crate::{NodeHandle, work::last_exports::{self, LastExport}};
+use crate::{
+    NodeHandle,
+    work::last_exports::{self, LastExport},
+};
 
 const LATEST: &str = "latest";
 const PREVIOUS: &str = "previous";

@@ -282,7 +282,7 @@ pub(crate) async fn accept_loss(
 }
 
 /// Returns `false` for a member that is known to be absent.
-fn may_respond(state: NodeState) -> bool {
+pub(super) fn may_respond(state: NodeState) -> bool {
     !matches!(state, NodeState::Down | NodeState::Left | NodeState::Sleeping)
 }
 
@@ -298,6 +298,7 @@ fn snapshot_view(stored: &StoredSnapshot, standing: SnapshotStanding) -> Snapsho
     };
     let cause = match snapshot.before_update {
         Some(label) => format!("before the update from version {}", label.last),
+        None if snapshot.precedence.edits.is_some() => "edited in the original folders".to_owned(),
         None if snapshot.trial.is_some() => "during an update".to_owned(),
         // Beside a conflict, this note would pass for all that a person has to decide about.
         None if snapshot.amendment.count > 0 && !standing.is_undecided() => {

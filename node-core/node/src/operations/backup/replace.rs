@@ -17,6 +17,7 @@ use covey_os::entropy;
 use covey_types::{
     ContentId, Name, NodeId,
     agent::{AgentSpec, DataSetId, Project, Replacement, Runtime, SnapshotCause},
+    secret::{SecretName, SecretValue},
 };
 use tokio::time::sleep;
 
@@ -146,12 +147,13 @@ async fn restore_snapshot(
     Ok((source.view, outcome))
 }
 
-/// Updates an agent to `spec`, its version `number`, with the files that this version left. The
-/// changes since then become a conflict.
+/// Updates an agent to `spec`, its version `number`, with its `secrets` and the files that it
+/// left. The changes since then become a conflict.
 pub(crate) async fn roll_back(
     node: &NodeHandle,
     spec: AgentSpec,
     number: u32,
+    secrets: Vec<(SecretName, SecretValue)>,
 ) -> Result<(), DataOperationError> {
     let mut replacements = Vec::new();
     let mut ids = Vec::new();
@@ -166,7 +168,7 @@ pub(crate) async fn roll_back(
         replacements.push((name, replacement));
     }
 
-    node.execute(Command::RollBackWithData { spec: Box::new(spec), replacements }).await?;
+    node.execute(Command::RollBackWithData { spec: Box::new(spec), replacements, secrets }).await?;
     for (name, id) in ids {
         let outcome = await_outcome(node, name.clone(), id).await?;
         deliver(node, name, outcome).await?;
@@ -175,7 +177,7 @@ pub(crate) async fn roll_back(
 }
 
 /// Returns the replacement of all files by a tree of this node.
-fn whole_tree(
+pub(super) fn whole_tree(
     node: &NodeHandle,
     content: ContentId,
     cause: SnapshotCause,
@@ -193,7 +195,7 @@ fn whole_tree(
 }
 
 /// Orders a replacement, and waits for its outcome.
-async fn replace(
+pub(super) async fn replace(
     node: &NodeHandle,
     name: Name,
     replacement: Replacement,
@@ -231,7 +233,7 @@ async fn await_outcome(
 }
 
 /// Passes an outcome to the client that has waited for it. A failure then needs no problem.
-async fn deliver(node: &NodeHandle, name: Name, outcome: OrderResult) -> OrderResult {
+pub(super) async fn deliver(node: &NodeHandle, name: Name, outcome: OrderResult) -> OrderResult {
     if matches!(outcome, Err(BackupError::NotReplaced { .. }))
         && let Err(error) = node.execute(Command::DismissDataFailure { name }).await
     {

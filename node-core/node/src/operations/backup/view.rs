@@ -145,6 +145,28 @@ pub enum PathChangeKind {
     Changed,
 }
 
+/// Files that were edited in the original folders of a stack, and that the stack does not use yet.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct EditedFiles {
+    /// First paths, as on the computer with the folders.
+    pub paths: Vec<String>,
+    /// Number of all paths.
+    pub total: u64,
+    pub step: EditsStep,
+}
+
+/// Step after which a stack uses its [`EditedFiles`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(tag = "kind", rename_all = "snake_case")]
+pub enum EditsStep {
+    /// The stack runs on the original folders, and has started before the edits.
+    Restart,
+    /// The stack has continued elsewhere, and the files can be put into its data.
+    Send,
+    /// A person has to choose one side, for this reason.
+    Choose { reason: String },
+}
+
 /// Files of a snapshot that were written to a folder.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct WrittenSnapshot {

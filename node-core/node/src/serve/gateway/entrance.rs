@@ -149,7 +149,8 @@ mod tests {
 
     #[test]
     fn allowing_everybody_makes_no_outsider_private() {
-        let check = |peer: [u8; 4], allowed: &str| is_private(peer.into(), &allowed.parse().unwrap());
+        let check =
+            |peer: [u8; 4], allowed: &str| is_private(peer.into(), &allowed.parse().unwrap());
 
         assert!(check([10, 8, 0, 2], "0.0.0.0/0"));
         assert!(check([100, 70, 0, 2], "100.64.0.0/10"));

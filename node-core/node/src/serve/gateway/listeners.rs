@@ -106,7 +106,8 @@ impl TcpListeners {
                 let gateway = self.gateway.clone();
                 let clients = self.clients;
                 let target = agent.clone();
-                let listen = move || gateway.clone().listen_unless_needed(clients, number, target.clone());
+                let listen =
+                    move || gateway.clone().listen_unless_needed(clients, number, target.clone());
                 let task = Task::spawn(self.gateway.supervisor.supervise("TCP listener", listen));
                 entry.insert((agent, task));
             }

@@ -27,7 +27,8 @@ impl Gateway {
     pub(super) async fn listen_unless_needed(self, clients: PortClients, number: u16, agent: Name) {
         let name = agent.clone();
         let is_bound = self.requests.read(move |node| {
-            let mut bindings = node.spec(&name)?.bindings().filter(|it| it.takes(number)).peekable();
+            let mut bindings =
+                node.spec(&name)?.bindings().filter(|it| it.takes(number)).peekable();
             bindings.peek()?;
             // The listener for containers does not collide with a binding on loopback.
             let is_on_loopback = bindings.all(|it| it.address.is_some_and(|ip| ip.is_loopback()));

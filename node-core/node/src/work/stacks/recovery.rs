@@ -22,7 +22,7 @@ const STABLE_TIME: Duration = Duration::from_secs(5);
 const STABILITY_ROUNDS: usize = 12;
 
 /// Problem of an operation that was undone; `None` if the operation is complete.
-type Outcome = Option<ProblemView>;
+type HandOverEnd = Option<ProblemView>;
 
 impl StackOperation {
     /// Completes or undoes the operation, whose steps so far had the result `steps`.
@@ -48,7 +48,7 @@ impl StackOperation {
         Err(sentences)
     }
 
-    async fn follow_journal(&self, cause: Option<String>) -> io::Result<Outcome> {
+    async fn follow_journal(&self, cause: Option<String>) -> io::Result<HandOverEnd> {
         let journal = &self.stacks.journal;
         let Some(entry) = journal.read(&self.name).await? else {
             return Ok(
@@ -79,7 +79,7 @@ impl StackOperation {
     }
 
     /// Completes an adoption whose agent starts, and undoes any other.
-    async fn decide(&self, containers: Vec<OldContainer>, reason: &str) -> io::Result<Outcome> {
+    async fn decide(&self, containers: Vec<OldContainer>, reason: &str) -> io::Result<HandOverEnd> {
         // After a boot, a start that fails for want of the engine says nothing about the stack.
         ComposeEngine::find().await?;
         self.enter(StackStep::Starting);
@@ -139,14 +139,14 @@ impl StackOperation {
         failure
     }
 
-    async fn park(&self, containers: Vec<OldContainer>) -> io::Result<Outcome> {
+    async fn park(&self, containers: Vec<OldContainer>) -> io::Result<HandOverEnd> {
         self.record(&JournalEntry::Park(containers.clone())).await?;
         self.enter(StackStep::Parking);
         ComposeEngine::find().await?.park(&containers).await?;
         Ok(None)
     }
 
-    async fn undo(&self, containers: Vec<OldContainer>, reason: &str) -> io::Result<Outcome> {
+    async fn undo(&self, containers: Vec<OldContainer>, reason: &str) -> io::Result<HandOverEnd> {
         let engine = ComposeEngine::find().await?;
         self.enter(StackStep::Undoing);
         self.stop_agent().await?;

@@ -120,7 +120,8 @@ impl Project {
 impl AgentSpec {
     /// Iterates over the ports that the engine publishes for the agent.
     pub fn bindings(&self) -> impl Iterator<Item = PortBinding> {
-        let project = if let Runtime::Project(project) = &self.runtime { Some(project) } else { None };
+        let project =
+            if let Runtime::Project(project) = &self.runtime { Some(project) } else { None };
         let services = project.into_iter().flat_map(|project| project.services.values());
         services.flat_map(|service| service.bindings.iter().copied())
     }

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use super::{
-    MountClass, MountRecord,
-    Project, ProjectService, PublishedPort, ServiceCondition, ServiceGpus, ServiceNetwork,
+    MountClass, MountRecord, Project, ProjectService, PublishedPort, ServiceCondition, ServiceGpus,
+    ServiceNetwork,
 };
 use crate::{
     agent::{AgentLimits, AgentSpec, PartitionClass, RestartPolicy, SpecError, image::is_digest},
@@ -89,7 +89,8 @@ impl Project {
                 "a data folder (data), which holds them",
             ),
         ];
-        let violated = rules.into_iter().chain(self.network_rules(spec)).find(|(is_met, ..)| !is_met);
+        let violated =
+            rules.into_iter().chain(self.network_rules(spec)).find(|(is_met, ..)| !is_met);
         violated.map_or(Ok(()), |(_, field, needs)| Err(SpecError::Needs { field, needs }))
     }
 
@@ -97,7 +98,8 @@ impl Project {
     fn network_rules(&self, spec: &AgentSpec) -> [(bool, &'static str, &'static str); 3] {
         let has_ports = self.services.values().any(|service| !service.bindings.is_empty());
         let has_names = self.services.values().any(|service| service.container_name.is_some());
-        let is_unique = |name: &String| is_name(name) && !self.standalone && spec.replica_count() == 1;
+        let is_unique =
+            |name: &String| is_name(name) && !self.standalone && spec.replica_count() == 1;
         [
             (
                 self.compose_name.is_some() || !has_ports && !has_names,
@@ -192,9 +194,7 @@ fn value_rules(name: &str, service: &ProjectService) -> [Rule; 9] {
     let is_device = |device: &String| device.starts_with('/') || device.contains('=');
     [
         (
-            name.len() <= MAX_NAME_LEN
-                && is_name(name)
-                && service.joined_containers().all(is_name),
+            name.len() <= MAX_NAME_LEN && is_name(name) && service.joined_containers().all(is_name),
             "names of letters, digits, `.`, `_` and `-`, its own of at most 63",
         ),
         (is_image(&service.image), "the name of an image, such as postgres:16"),

@@ -27,12 +27,16 @@ impl ProjectService {
     /// Iterates over the options that may give the service access to its computer.
     pub fn privileged_options(&self) -> impl Iterator<Item = (&String, &Value)> {
         let options = self.options.iter();
-        options.filter(|(field, value)| is_among(PRIVILEGED_FIELDS, field) && !is_harmless(field, value))
+        options.filter(|(field, value)| {
+            is_among(PRIVILEGED_FIELDS, field) && !is_harmless(field, value)
+        })
     }
 
     /// Returns `true` if all options are known. Others could override mounts or privileges.
     pub(super) fn has_valid_options(&self) -> bool {
-        self.options.keys().all(|field| is_among(CONFIG_FIELDS, field) || Self::is_host_option(field))
+        self.options
+            .keys()
+            .all(|field| is_among(CONFIG_FIELDS, field) || Self::is_host_option(field))
     }
 }
 

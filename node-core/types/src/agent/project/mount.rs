@@ -15,8 +15,10 @@ pub struct Mount<'a> {
 impl<'a> Mount<'a> {
     /// Options of a mount: its access, its `SELinux` label, `nocopy` for a volume that does not get
     /// the files of the image, and the propagation of further mounts.
-    pub const OPTIONS: [&'static str; 11] =
-        ["ro", "rw", "z", "Z", "nocopy", "private", "rprivate", "shared", "rshared", "slave", "rslave"];
+    pub const OPTIONS: [&'static str; 11] = [
+        "ro", "rw", "z", "Z", "nocopy", "private", "rprivate", "shared", "rshared", "slave",
+        "rslave",
+    ];
 
     /// Iterates over the options in `SOURCE:TARGET[:OPTIONS]`.
     pub fn options(text: &str) -> impl Iterator<Item = &str> {

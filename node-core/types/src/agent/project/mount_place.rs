@@ -19,7 +19,10 @@ impl AgentSpec {
             Some(Runtime::Project(old)) => old,
             Some(_) | None => &empty,
         };
-        Some((old.home_of_mounts().or(new.home_of_mounts())?, new.source_needing_home(old)?.to_owned()))
+        Some((
+            old.home_of_mounts().or(new.home_of_mounts())?,
+            new.source_needing_home(old)?.to_owned(),
+        ))
     }
 }
 

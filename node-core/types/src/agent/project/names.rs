@@ -86,7 +86,8 @@ impl AgentSpec {
     /// Gives the services the identities that they adopted in the `previous` version, unless their
     /// `container_name` has changed.
     pub fn inherit_containers(&mut self, previous: &Self) {
-        let (Runtime::Project(project), Some(old)) = (&mut self.runtime, previous.compose_project())
+        let (Runtime::Project(project), Some(old)) =
+            (&mut self.runtime, previous.compose_project())
         else {
             return;
         };

@@ -106,7 +106,9 @@ impl Project {
     #[must_use]
     pub fn used_networks(&self) -> BTreeMap<&str, ProjectNetwork> {
         let endpoints = self.services.values().flat_map(ProjectService::endpoints);
-        endpoints.map(|(key, _)| (key, self.networks.get(key).cloned().unwrap_or_default())).collect()
+        endpoints
+            .map(|(key, _)| (key, self.networks.get(key).cloned().unwrap_or_default()))
+            .collect()
     }
 
     /// Returns the name of a network in the engine; `prefix` as for [`Self::container_name`].

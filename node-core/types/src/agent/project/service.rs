@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::{
-    agent::{InlineFile, Isolation, AdoptedContainer, NetworkEndpoint, PortBinding, RestartPolicy},
+    agent::{AdoptedContainer, InlineFile, Isolation, NetworkEndpoint, PortBinding, RestartPolicy},
     secret::SecretName,
 };
 

@@ -1,7 +1,5 @@
 //! Single containers, as projects of one service.
 
-use std::collections::BTreeSet;
-
 use super::{Project, ProjectService, PublishedPort, ServiceCheck, ServiceNetwork};
 use crate::{
     agent::{AgentSpec, Port, RestartPolicy, Runtime},
@@ -26,8 +24,8 @@ impl Runtime {
         };
         Self::Project(Project {
             services: [(SERVICE_NAME.to_owned(), service)].into(),
-            external_volumes: BTreeSet::new(),
             standalone: true,
+            ..Project::default()
         })
     }
 

@@ -141,6 +141,8 @@ fn full_copy(description: &Value, essentials: &Value, all: &[OldContainer]) -> V
 
     let mut host: Map<String, Value> = field(description, "/HostConfig");
     host.retain(|key, _| !["Links", "Mounts", "RestartPolicy", "VolumesFrom"].contains(&&**key));
+    // Podman reports these under names that it refuses.
+    host.remove("Ulimits");
     host.extend(field::<Map<String, Value>>(essentials, "/HostConfig"));
 
     let network: String = field(description, "/HostConfig/NetworkMode");

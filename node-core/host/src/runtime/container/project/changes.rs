@@ -17,7 +17,9 @@ use crate::runtime::{
 /// Returns `true` if an instance of `spec` can take over the containers of `record`. Other mounts
 /// in the data folder need a stop of all services, because only a closed folder may be rearranged.
 pub(crate) fn can_attach(record: &StackRecord, spec: &AgentSpec) -> bool {
-    let (Some(old), Runtime::Project(new)) = (record.project(), &spec.runtime) else { return false };
+    let (Some(old), Runtime::Project(new)) = (record.project(), &spec.runtime) else {
+        return false;
+    };
     spec.outlives_node() && record.spec.data == spec.data && old.data_roots() == new.data_roots()
 }
 
@@ -77,7 +79,10 @@ pub(super) fn shared_services(service: &ProjectService) -> impl Iterator<Item = 
 }
 
 /// Returns the hash of the values of those `secrets` that a service gets.
-pub(super) fn hash_secrets(service: &ProjectService, secrets: &[(SecretName, SecretValue)]) -> String {
+pub(super) fn hash_secrets(
+    service: &ProjectService,
+    secrets: &[(SecretName, SecretValue)],
+) -> String {
     let services = [(String::new(), service.clone())].into();
     let alone = Project { services, ..Project::default() };
 
@@ -88,7 +93,11 @@ pub(super) fn hash_secrets(service: &ProjectService, secrets: &[(SecretName, Sec
     hasher.finalize().to_string()
 }
 
-async fn is_image(engine: &Engine, service: &ProjectService, id: &str) -> Result<bool, EngineError> {
+async fn is_image(
+    engine: &Engine,
+    service: &ProjectService,
+    id: &str,
+) -> Result<bool, EngineError> {
     match engine.get::<Value>(&format!("/images/{}/json", service.image_reference())).await {
         Ok(image) => Ok(image.get("Id").and_then(Value::as_str).is_some_and(|it| it.ends_with(id))),
         Err(EngineError::Missing(_)) => Ok(false),
@@ -107,7 +116,9 @@ fn reduced(spec: &AgentSpec, name: &str) -> AgentSpec {
     let sources = alone.mount_sources();
     project.mounts.retain(|source, _| sources.contains(source.as_str()));
     project.external_volumes.retain(|source| sources.contains(source.as_str()));
-    project.networks.retain(|key, _| alone.used_networks().into_iter().any(|(used, _)| used == key));
+    project
+        .networks
+        .retain(|key, _| alone.used_networks().into_iter().any(|(used, _)| used == key));
 
     spec.ports.retain(|port| alone.target_of(&port.name).is_some());
     spec.secrets.clear();

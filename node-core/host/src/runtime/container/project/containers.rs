@@ -22,7 +22,12 @@ use tokio::{
 
 use self::{commands::ServiceCommand, pause::Pause};
 use crate::runtime::{
-    container::{InstanceContainer, engine::Engine, instance_prefix, writers::{OtherWriter, WriterScope}},
+    container::{
+        InstanceContainer,
+        engine::Engine,
+        instance_prefix,
+        writers::{OtherWriter, WriterScope},
+    },
     instance::Instance,
     programs::{ProgramParts, Programs},
     stack_table::{Halt, StackRecord, StackTable, boot_id},
@@ -130,7 +135,11 @@ impl ProjectContainers {
     }
 
     /// Records why the selected services are not started again, or that they are.
-    pub(super) async fn set_halt(&self, is_selected: impl Fn(&str) -> bool + Send, halt: Option<Halt>) {
+    pub(super) async fn set_halt(
+        &self,
+        is_selected: impl Fn(&str) -> bool + Send,
+        halt: Option<Halt>,
+    ) {
         let change = self.change(move |record| {
             for (_, service) in record.services.iter_mut().filter(|(name, _)| is_selected(name)) {
                 service.halt = halt;

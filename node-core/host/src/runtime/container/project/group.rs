@@ -1,6 +1,9 @@
 //! Containers as the workload of an instance.
 
-use std::{collections::{BTreeMap, BTreeSet}, sync::Arc};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use covey_types::{
     agent::{ProjectHealth, ServiceAction, ServiceStatus},
@@ -17,7 +20,11 @@ impl ContainerGroup for ProjectContainers {
         self.record().services.values().flat_map(|it| &it.data_paths).cloned().collect()
     }
 
-    fn act<'a>(&'a self, name: &'a str, action: ServiceAction) -> BoxFuture<'a, Result<(), String>> {
+    fn act<'a>(
+        &'a self,
+        name: &'a str,
+        action: ServiceAction,
+    ) -> BoxFuture<'a, Result<(), String>> {
         Box::pin(Self::act(self, name, action))
     }
 

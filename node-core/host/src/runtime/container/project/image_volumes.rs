@@ -7,7 +7,7 @@ use covey_types::agent::{DataFolder, LogStream, Mount, Project, ProjectService};
 use serde_json::Value;
 use tokio::time::sleep;
 
-use super::{request, volume_record::VolumeRecord};
+use super::volume_record::VolumeRecord;
 use crate::runtime::{
     container::engine::Engine, lifecycle::ProgramStartError, programs::ProgramParts,
 };
@@ -30,7 +30,8 @@ pub(super) async fn add(
     let mut complete = project.clone();
     let mut record = VolumeRecord::default();
     for (name, service) in &mut complete.services {
-        let image: Value = engine.get(&format!("/images/{}/json", request::image(service))).await?;
+        let image: Value =
+            engine.get(&format!("/images/{}/json", service.image_reference())).await?;
         for path in unmounted_paths(&image, service) {
             if !has_folder {
                 return Err(await_data_folder(context, &service.image, &path).await);
@@ -63,7 +64,7 @@ async fn await_data_folder(
 }
 
 /// Returns the absolute paths of the volumes of an image at which a service mounts nothing.
-fn unmounted_paths(image: &Value, service: &ProjectService) -> Vec<String> {
+pub(crate) fn unmounted_paths(image: &Value, service: &ProjectService) -> Vec<String> {
     let volumes = service.volumes.iter().map(|text| Mount::parse(text).target);
     let in_memory = service.tmpfs.iter().filter_map(|text| text.split(':').next());
     let mounted: Vec<&Path> = volumes.chain(in_memory).map(Path::new).collect();

@@ -11,14 +11,13 @@ use std::collections::BTreeMap;
 use covey_types::{
     NodeId,
     agent::{
-        AgentLimits, DataFolder, Mount, Project, ProjectService, ServiceGpus,
-        ServicePrivileges,
+        AgentLimits, DataFolder, Mount, Project, ProjectService, ServiceGpus, ServicePrivileges,
     },
 };
 use serde_json::{Value, json};
 
-use super::network::ProjectNetworks;
 use super::mount_sources::MountSources;
+use super::network::ProjectNetworks;
 use crate::runtime::{
     container::{cpu_limit, engine::NODE_LABEL, written_files::INLINE_FILES_LABEL},
     ports::{self, AssignedPort},
@@ -157,8 +156,7 @@ impl ProjectPlan<'_> {
     /// Returns the mounts of a service: its volumes, and for a standalone one the data folder.
     fn binds(&self, service: &ProjectService) -> Vec<String> {
         let mut binds: Vec<String> = service.volumes.iter().map(|text| self.bind(text)).collect();
-        if self.project.standalone
-            && self.context.spec.data.is_some() {
+        if self.project.standalone && self.context.spec.data.is_some() {
             let folder = &self.volumes.folder;
             binds.push(format!("{}:{}:rw,z", folder.display(), DataFolder::CONTAINER_PATH));
 
@@ -216,4 +214,3 @@ fn device(text: &str) -> Value {
     let rights = parts.find(|part| !part.starts_with('/')).unwrap_or("rwm");
     json!({ "PathOnHost": source, "PathInContainer": target, "CgroupPermissions": rights })
 }
-

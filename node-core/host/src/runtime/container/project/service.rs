@@ -13,8 +13,7 @@ use futures::future::select_all;
 use tokio::time::{Instant, sleep};
 
 use super::{
-    ProjectContainers, RunningProject, containers::ServiceExit, health::CommandCheck,
-    volumes,
+    ProjectContainers, RunningProject, containers::ServiceExit, health::CommandCheck, volumes,
 };
 use crate::{
     log::InstanceLog,
@@ -77,7 +76,8 @@ impl<'a> RunningService<'a> {
 
         let is_due = !project.kept.contains(name);
         if !is_due && let Ok(Some(found)) = container.engine.find_container(&container.name).await {
-            log = log.masking(&[project.context.secrets, &found.secrets(&service.secrets)].concat());
+            log =
+                log.masking(&[project.context.secrets, &found.secrets(&service.secrets)].concat());
             let has_started = project.containers.record().has_started;
             let phase = if has_started { ServicePhase::Running } else { ServicePhase::Starting };
             project.containers.update(name, |status| status.phase = phase);
@@ -174,7 +174,8 @@ impl<'a> RunningService<'a> {
 
     async fn start(&mut self) -> Result<(), ProgramStartError> {
         let InstanceContainer { engine, name, .. } = &self.container;
-        volumes::check_writers(engine, self.project.context.spec, self.project.programs.node).await?;
+        volumes::check_writers(engine, self.project.context.spec, self.project.programs.node)
+            .await?;
         if self.output.is_some() || self.project.kept.contains(self.name) {
             // A disk may have gone since the container was created.
             let RunningProject { programs, context, project, .. } = *self.project;
@@ -206,7 +207,8 @@ impl<'a> RunningService<'a> {
         }
 
         self.output = None;
-        let output = Task::spawn(container.clone().copy_output(self.log.clone(), self.cursor.clone()));
+        let output =
+            Task::spawn(container.clone().copy_output(self.log.clone(), self.cursor.clone()));
         let watcher = ServiceWatcher {
             containers: self.containers(),
             name: self.name,
@@ -295,7 +297,8 @@ impl ServiceWatcher<'_> {
         for port in &self.ports {
             waits.push(Box::pin(port.until_healthy(PORT_CHECK_INTERVAL)));
         }
-        if !waits.is_empty() && !self.containers.container(self.name).has_unpublished_ports().await {
+        if !waits.is_empty() && !self.containers.container(self.name).has_unpublished_ports().await
+        {
             select_all(waits).await;
         }
     }

@@ -8,11 +8,8 @@ use futures::future::BoxFuture;
 use tokio::task::spawn_blocking;
 
 use super::{
-    ProjectContainers, changes, image_volumes, inline_files, network,
-    request::ProjectPlan,
-    service,
-    volume_record::VolumeRecord,
-    volumes,
+    ProjectContainers, changes, image_volumes, inline_files, network, request::ProjectPlan,
+    service, volume_record::VolumeRecord, volumes,
 };
 use crate::{
     node_api::AgentSecrets,
@@ -86,7 +83,8 @@ pub(super) async fn clear(
         let _not_paused = containers.gate.read().await;
         // After a crash of the node, the stop must not pass for one by hand.
         containers.set_halt(|name| !kept.contains(name), Some(Halt::Outdated)).await;
-        detached::stop_services(&containers.engine, &programs.stacks, &outdated, context.log).await?;
+        detached::stop_services(&containers.engine, &programs.stacks, &outdated, context.log)
+            .await?;
         containers.change(|record| record.services.retain(|name, _| kept.contains(name))).await;
 
         let ids = outdated.services.into_values().map(|service| service.id).collect();
@@ -94,7 +92,8 @@ pub(super) async fn clear(
     }
 
     let result = begin_trial.await;
-    Ok(result.map_err(|error| io::Error::other(format!("no snapshot before the update: {error}")))?)
+    Ok(result
+        .map_err(|error| io::Error::other(format!("no snapshot before the update: {error}")))?)
 }
 
 /// Creates the volumes, the networks and the missing containers, and starts none: a project that
@@ -189,7 +188,8 @@ async fn publish(
     project: &Project,
     record: &StackRecord,
 ) -> Result<Vec<AssignedPort>, ProgramStartError> {
-    let kept_number = |name: &str| record.services.values().find_map(|it| it.ports.get(name).copied());
+    let kept_number =
+        |name: &str| record.services.values().find_map(|it| it.ports.get(name).copied());
 
     // A number that a container holds would be found in use.
     let mut probes = spec.ports.clone();

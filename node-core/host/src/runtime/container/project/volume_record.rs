@@ -27,7 +27,12 @@ impl VolumeRecord {
     /// # Errors
     ///
     /// A service would not find the files of a volume in the former record, which then stays.
-    pub(super) fn update(&self, folder: &Path, granted: &[String], project: &Project) -> Result<(), ProgramStartError> {
+    pub(super) fn update(
+        &self,
+        folder: &Path,
+        granted: &[String],
+        project: &Project,
+    ) -> Result<(), ProgramStartError> {
         let file = folder.join(FILE_NAME);
         let former = Self::read(&file)?;
         if former == *self || former.volumes().chain(self.volumes()).next().is_none() {
@@ -121,8 +126,10 @@ impl VolumeRecord {
         };
 
         if project.services.contains_key(service) {
-            let is_adopted = source_in(service)
-                .is_some_and(|name| project.is_data_volume(name) && parent.is_some_and(|parent| !parent.join(name).exists()));
+            let is_adopted = source_in(service).is_some_and(|name| {
+                project.is_data_volume(name)
+                    && parent.is_some_and(|parent| !parent.join(name).exists())
+            });
             return (!is_adopted).then_some(service);
         }
         let mut names = project.services.keys().map(String::as_str);

@@ -18,7 +18,10 @@ use tokio::{fs, task};
 use super::mount_sources::MountSources;
 use crate::runtime::{
     container::writers::WriterScope,
-    container::{engine::{Engine, EngineError, NODE_LABEL}, mount_survey},
+    container::{
+        engine::{Engine, EngineError, NODE_LABEL},
+        mount_survey,
+    },
     lifecycle::ProgramStartError,
     programs::Programs,
 };
@@ -139,7 +142,11 @@ pub(super) async fn prepare(
 }
 
 /// Checks and returns the sources of the data mounts; see [`MountSources::find`].
-pub(super) async fn find_sources(programs: &Programs, agent: &Name, project: &Project) -> Result<MountSources, ProgramStartError> {
+pub(super) async fn find_sources(
+    programs: &Programs,
+    agent: &Name,
+    project: &Project,
+) -> Result<MountSources, ProgramStartError> {
     let (folders, agent, project) = (Arc::clone(&programs.folders), agent.clone(), project.clone());
     let search = task::spawn_blocking(move || MountSources::find(&folders, &agent, &project));
     let result = search.await.map_err(io::Error::other)?;

@@ -46,15 +46,15 @@ fn stack_guards_its_data_at_home_and_its_names_everywhere() {
     });
     let project: Project = serde_json::from_value(project).unwrap();
     let spec = project.into_spec(Name::new("shop").unwrap(), Vec::new());
-    let twin = json!({ Project::COMPOSE_LABEL: "shop", SERVICE_LABEL: "db" });
+    let labels = json!({ Project::COMPOSE_LABEL: "shop", SERVICE_LABEL: "db" });
 
     for (container, expected) in [
         (json!({ "Mounts": [{ "Source": "/db", "RW": true }] }), [true, false]),
         (json!({ "Mounts": [{ "Name": "shop_up", "RW": true }] }), [true, false]),
         (json!({ "Mounts": [{ "Source": "/tv", "RW": true }] }), [false; 2]),
         (json!({ "State": "exited", "Mounts": [{ "Source": "/db", "RW": true }] }), [false; 2]),
-        (json!({ "State": "exited", "Labels": twin }), [true; 2]),
-        (json!({ "State": "exited", "Labels": twin, "Names": [RENAMED_SUFFIX] }), [false; 2]),
+        (json!({ "State": "exited", "Labels": labels }), [true; 2]),
+        (json!({ "State": "exited", "Labels": labels, "Names": [RENAMED_SUFFIX] }), [false; 2]),
     ] {
         let container: ListedContainer = serde_json::from_value(container).unwrap();
 

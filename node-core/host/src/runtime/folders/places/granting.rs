@@ -99,7 +99,8 @@ impl DataFolders {
 
         let mut missing = record.active;
         missing.retain(|key, _| !used.contains_key(key));
-        if missing.is_empty() || record.intent.is_some() || self.catalog(name).is_folder_outdated() {
+        if missing.is_empty() || record.intent.is_some() || self.catalog(name).is_folder_outdated()
+        {
             return Ok(false);
         }
 

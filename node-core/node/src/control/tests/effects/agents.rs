@@ -49,6 +49,9 @@ pub(super) async fn agents(person: &Person<'_>) {
     person.run("agent.resume", name.clone()).await;
     person.await_value(("agent.list", no_args.clone()), "/0/phase", "running").await;
     assert_eq!(person.run("agent.call", get).await["value"], 7);
+    let service = json!({ "name": "nobody", "service": "db", "action": "stop" });
+    let error = person.expect_error("stack.service", service).await;
+    assert!(format!("{error:?}").contains("UnknownAgent"), "{error:?}");
     person.run("agent.restart", name).await;
     person.await_value(("agent.list", no_args.clone()), "/0/phase", "running").await;
     person.run("agent.move", json!({ "name": "adder", "to": person.id() })).await;
@@ -68,8 +71,16 @@ pub(super) async fn versions(person: &Person<'_>) {
     person.run("agent.rollback", name.clone()).await;
     assert_eq!(person.run("agent.spec", name.clone()).await, first);
 
-    let error = person.expect_error("agent.pull", name).await;
-    assert!(format!("{error:?}").contains("image has a tag"), "{error:?}");
+    assert_eq!(person.run("agent.images", name.clone()).await["services"], json!([]));
+    let policy = json!({ "name": "adder", "policy": { "mode": "off" } });
+    for (command, arguments) in
+        [("agent.pull", name.clone()), ("agent.check_images", name), ("agent.set_updates", policy)]
+    {
+        let error = person.expect_error(command, arguments).await;
+        assert!(format!("{error:?}").contains("image has a tag"), "{error:?}");
+    }
+    let login = json!({ "registry": "no host", "user": "ada", "password": "secret" });
+    person.expect_error("registry.login", login).await;
 }
 
 pub(super) async fn topics(person: &Person<'_>) {

@@ -45,6 +45,9 @@ pub(super) async fn data(person: &Person<'_>) {
     person.run("data.get", get).await;
     assert_eq!(fs::read_to_string(path("one/letters/ann")).unwrap(), "Dear Ann");
     assert!(!path("one/diary").exists());
+    assert!(person.run("data.edits", notes.clone()).await.is_null());
+    let refusal = expect_backup_error(person, "data.send", notes.clone()).await;
+    assert!(matches!(refusal, BackupError::NoEdits { .. }), "{refusal}");
     let refusal = expect_backup_error(person, "data.accept_loss", notes).await;
     assert!(matches!(refusal, BackupError::NotWaiting { .. }), "{refusal}");
     let refusal = expect_backup_error(

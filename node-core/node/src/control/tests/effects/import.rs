@@ -49,6 +49,7 @@ pub(super) async fn import(person: &Person<'_>) {
     person.await_no_row("agent.list", "id", "lab-clock").await;
 
     Box::pin(plan_without_the_data_folder(person)).await;
+    Box::pin(class_of_a_mount(person)).await;
 }
 
 /// A plan that would part an agent from its data names that before any step is taken.
@@ -66,6 +67,36 @@ async fn plan_without_the_data_folder(person: &Person<'_>) {
     assert!(comparison["obstacles"].to_string().contains("without its data"), "{comparison}");
     person.run("agent.remove", json!({ "name": "diary" })).await;
     person.await_no_row("agent.list", "id", "diary").await;
+}
+
+/// A writable share keeps a stack on its computer, until a person allows failover.
+async fn class_of_a_mount(person: &Person<'_>) {
+    let text = "name: tv
+services: { tv: { image: tv, volumes: ['films:/films'] } }
+volumes: { films: { driver_opts: { type: nfs, o: addr=nas, device: ':/films' } } }
+x-covey: { project: { stopped: true } }";
+    let preview = person.run("import.plan", json!({ "path": "tv.yaml", "text": text })).await;
+    let plan = person.run("import.classify", json!({ "plan": preview["plan"] })).await;
+    assert_eq!(plan["agents"][0]["mounts"][0]["class"], "stays_here");
+    person.run("import.start", json!({ "plan": plan })).await;
+
+    let choice = json!({ "name": "tv", "source": "tv_films", "class": "network_share" });
+    person.run("data.set_mount", choice).await;
+
+    let mounts = person.run("data.mounts", json!({ "name": "tv" })).await;
+    assert_eq!(mounts[0]["class"], "network_share");
+    person.run("agent.remove", json!({ "name": "tv" })).await;
+    person.await_no_row("agent.list", "id", "tv").await;
+}
+
+/// Only a stack can be released. The cluster tests adopt and release real ones.
+pub(super) async fn hand_overs(person: &Person<'_>) {
+    assert!(person.run("stack.list", json!({})).await["stacks"].is_array());
+
+    person.expect_error("stack.preview_release", json!({ "name": "adder" })).await;
+    person.expect_error("stack.release", json!({ "name": "adder", "write_files": true })).await;
+
+    assert_eq!(person.run("stack.progress", json!({})).await, json!([]));
 }
 
 /// Packs a small folder into a specification, and a large folder into the content store.

@@ -24,7 +24,10 @@ impl ProjectContainers {
         let project = record.project().filter(|it| !it.standalone).ok_or(NO_SERVICES)?;
         if !statuses.contains_key(service) {
             let names: Vec<String> = statuses.into_keys().collect();
-            return Err(format!("there is no service {service}; choose one of {}", names.join(", ")));
+            return Err(format!(
+                "there is no service {service}; choose one of {}",
+                names.join(", ")
+            ));
         }
 
         let was_active = |name: &str| statuses.get(name).is_some_and(|it| it.phase.is_active());

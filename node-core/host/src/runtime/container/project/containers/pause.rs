@@ -26,7 +26,9 @@ impl ProjectContainers {
     /// from starting. After an error, no service is paused.
     pub(crate) async fn pause(&self, idle: &BTreeSet<String>) -> Result<(), String> {
         // A service that Compose runs would keep writing during the snapshot.
-        if let Some(writer) = self.other_writer.lock().as_ref().filter(|it| !it.duplicates.is_empty()) {
+        if let Some(writer) =
+            self.other_writer.lock().as_ref().filter(|it| !it.duplicates.is_empty())
+        {
             return Err(writer.text.clone());
         }
 
@@ -65,7 +67,8 @@ impl ProjectContainers {
         }
 
         let record = self.record();
-        let mut paused = pause.paused.iter().filter_map(|name| record.project()?.services.get(name));
+        let mut paused =
+            pause.paused.iter().filter_map(|name| record.project()?.services.get(name));
         if paused.any(proxies::is_routed) {
             let refresh = proxies::refresh(self.engine.clone(), self.node, pause.since);
             self.engine.connections.spawn(refresh);

@@ -17,7 +17,10 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 impl ProjectContainers {
     /// Waits until a container whose namespaces a service has joined, such as a VPN, starts again.
     /// The service is left without a network then, and only a new container can join the new one.
-    pub(in crate::runtime::container) async fn until_cut_off(&self, project: &Project) -> ExitReason {
+    pub(in crate::runtime::container) async fn until_cut_off(
+        &self,
+        project: &Project,
+    ) -> ExitReason {
         let mut pairs = Vec::new();
         for (name, service) in &project.services {
             pairs.extend(service.joined_containers().map(|owner| (name, owner)));
@@ -28,7 +31,8 @@ impl ProjectContainers {
             for (name, owner) in &pairs {
                 let own_start = running_since(&self.engine, &self.container(name).name).await;
                 if own_start.is_some() && running_since(&self.engine, owner).await > own_start {
-                    let cause = format!("the service {name} must join the restarted container {owner}");
+                    let cause =
+                        format!("the service {name} must join the restarted container {owner}");
                     return ProgramStartError::Io(io::Error::other(cause)).into();
                 }
             }
@@ -47,7 +51,10 @@ impl InstanceContainer {
             ports.into_iter().flatten().filter_map(|(_, bindings)| bindings.as_array()).flatten()
         };
         let is_on_loopback = |binding: &Value| {
-            matches!(binding.get("HostIp").and_then(Value::as_str), Some("" | "0.0.0.0" | "127.0.0.1"))
+            matches!(
+                binding.get("HostIp").and_then(Value::as_str),
+                Some("" | "0.0.0.0" | "127.0.0.1")
+            )
         };
 
         found.pointer("/State/Running") == Some(&Value::Bool(true))

@@ -89,7 +89,10 @@ pub(super) fn difference(network: &ProjectNetwork, existing: &Value) -> Option<&
     let is_own = text("Labels", Project::COMPOSE_LABEL) == project;
     let has_driver = existing.get("Driver").is_some_and(|found| found == driver(network));
     let rules = [
-        ("internal", network.internal == is_on(existing, "Internal") || !network.internal && !is_own),
+        (
+            "internal",
+            network.internal == is_on(existing, "Internal") || !network.internal && !is_own,
+        ),
         ("driver", has_driver || network.driver.is_none() && !is_own),
         ("enable_ipv6", !network.enable_ipv6 || is_on(existing, "EnableIPv6")),
         ("ipam", network.subnets.iter().all(has_subnet)),
@@ -128,7 +131,8 @@ mod tests {
 
     #[test]
     fn existing_network_must_honour_what_the_file_states() {
-        let existing = json!({ "Driver": "bridge", "IPAM": { "Config": [{ "Subnet": "10.5.0.0/24" }] } });
+        let existing =
+            json!({ "Driver": "bridge", "IPAM": { "Config": [{ "Subnet": "10.5.0.0/24" }] } });
 
         for (stated, key) in [
             (json!({}), None),

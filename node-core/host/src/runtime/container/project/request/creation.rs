@@ -36,7 +36,8 @@ impl Engine {
 
         for (network, endpoint) in further {
             let request = json!({ "Container": name, "EndpointConfig": endpoint });
-            self.call(Method::POST, &format!("/networks/{network}/connect"), Some(&request)).await?;
+            self.call(Method::POST, &format!("/networks/{network}/connect"), Some(&request))
+                .await?;
         }
         Ok(())
     }
@@ -60,7 +61,8 @@ impl Engine {
         if has_gateway && self.api_version().await? < GATEWAY_VERSION {
             return too_old("`gw_priority`", 28);
         }
-        if stated(further, "MacAddress").is_some() && self.api_version().await? < MAC_ADDRESS_VERSION
+        if stated(further, "MacAddress").is_some()
+            && self.api_version().await? < MAC_ADDRESS_VERSION
         {
             return too_old("`mac_address` in a second network", 25);
         }

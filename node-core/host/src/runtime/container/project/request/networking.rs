@@ -35,7 +35,11 @@ impl ProjectPlan<'_> {
     }
 
     /// Returns the field `EndpointsConfig`: the interfaces of a service, by network.
-    pub(super) fn endpoints(&self, name: &str, service: &ProjectService) -> BTreeMap<String, Value> {
+    pub(super) fn endpoints(
+        &self,
+        name: &str,
+        service: &ProjectService,
+    ) -> BTreeMap<String, Value> {
         let mut endpoints = BTreeMap::new();
         for (key, mut endpoint) in service.endpoints() {
             endpoint.aliases.insert(name.to_owned());
@@ -70,7 +74,10 @@ impl ProjectPlan<'_> {
         let mut add = |port: String, address: Option<IpAddr>, number: Option<u16>| {
             let address = address.map(|ip| ip.to_string()).unwrap_or_default();
             let number = number.map(|number| number.to_string()).unwrap_or_default();
-            bindings.entry(port).or_default().push(json!({ "HostIp": address, "HostPort": number }));
+            bindings
+                .entry(port)
+                .or_default()
+                .push(json!({ "HostIp": address, "HostPort": number }));
         };
 
         for binding in &service.bindings {
@@ -124,7 +131,9 @@ impl ProjectPlan<'_> {
             }
             ServiceNetwork::Bridge => self.bridge_route_of(service).map(|it| it.address.as_str()),
             ServiceNetwork::Host => Some("127.0.0.1"),
-            ServiceNetwork::None | ServiceNetwork::Service(_) | ServiceNetwork::Container(_) => None,
+            ServiceNetwork::None | ServiceNetwork::Service(_) | ServiceNetwork::Container(_) => {
+                None
+            }
         }
     }
 

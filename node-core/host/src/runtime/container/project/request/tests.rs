@@ -109,8 +109,7 @@ async fn single_container_gets_the_ports_data_and_limits_of_its_agent() {
 async fn requests(web: &Value) -> (Value, Value) {
     let services = json!({ "web": web, "db": { "image": "db", "secrets": ["db/PASSWORD"] } });
     let project: Project = serde_json::from_value(json!({ "services": services })).unwrap();
-    requests_of(project.into_spec(Name::new("shop").unwrap(), vec![Port::default()]), "web")
-        .await
+    requests_of(project.into_spec(Name::new("shop").unwrap(), vec![Port::default()]), "web").await
 }
 
 /// Returns the requests to Docker and to Podman without root for the service `name`.
@@ -122,9 +121,8 @@ async fn requests_of(mut spec: AgentSpec, name: &str) -> (Value, Value) {
     let folder = tempfile::tempdir().unwrap();
     let logs = AgentLogStore::new(NodeId([9; 32]), || Wall(7), folder.path().join("logs"));
     let log = logs.open(&spec.name);
-    let secrets = &["web/KEY", "db/PASSWORD"].map(|name| {
-        (SecretName::new(name).unwrap(), SecretValue::new(name.to_owned()).unwrap())
-    });
+    let secrets = &["web/KEY", "db/PASSWORD"]
+        .map(|name| (SecretName::new(name).unwrap(), SecretValue::new(name.to_owned()).unwrap()));
     let ports = ports::publish_project(&spec.ports, &project).await.unwrap();
     let route = NodeRoute { address: "10.88.0.1".to_owned(), network_mode: None, bridge: None };
     let rootless_route = NodeRoute { network_mode: Some("pasta"), ..route.clone() };

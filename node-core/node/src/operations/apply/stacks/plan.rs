@@ -10,7 +10,7 @@ use covey_import::{
 use covey_types::agent::{ComposeContainer, Project, Runtime};
 use tokio::task::spawn_blocking;
 
-use crate::{NodeHandle, operations::stack_text};
+use crate::{NodeHandle, operations::apply::stack_text};
 
 /// Maximum number of files that one plan reads through the engine; large stacks include some dozens.
 const MAX_CLOSED_FILES: usize = 256;

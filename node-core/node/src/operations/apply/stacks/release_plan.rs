@@ -12,7 +12,7 @@ use ts_rs::TS;
 use super::adopt::own_volumes;
 use crate::{
     NodeHandle,
-    operations::stack_text::{self, StackTextError, StoredStack},
+    operations::apply::stack_text::{self, StackTextError, StoredStack},
 };
 
 /// Effects of a release.

@@ -84,7 +84,7 @@ pub(crate) async fn grant(
     let Some(project) = project else { return Ok(()) };
     let (name, host) = (&spec.name, &node.parts.host);
 
-    // A volume in the node's folder stays there, also if `docker compose up` has made an empty twin.
+    // A volume in the node's folder stays there, also if `docker compose up` has made an empty one.
     let own = old.and_then(AgentSpec::compose_project).map(|old| own_volumes(node, spec, old));
     let own = own.unwrap_or_default();
     let project = with_sources(project, |source| own.iter().all(|own| own != source));

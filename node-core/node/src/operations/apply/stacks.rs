@@ -1,6 +1,6 @@
 //! Adoption of a project that Compose runs on this computer, and the release of a stack to Compose.
 //!
-//! An adoption is the step of [`apply`](super::apply) for a new stack whose containers or volumes
+//! An adoption is the step of [`apply`](super) for a new stack whose containers or volumes
 //! exist. Only requests on this computer lead here, so no other member makes a grant.
 //!
 //! # Not here

@@ -15,7 +15,7 @@ use super::{
 };
 use crate::{
     NodeHandle,
-    operations::{apply::StepCommands, stack_text},
+    operations::apply::{StepCommands, stack_text},
     work::stacks::{StackOperation, StackStep, journal::JournalEntry},
 };
 
