@@ -94,6 +94,7 @@ mod sessions;
 mod spares;
 #[cfg(test)]
 mod stack_leases;
+#[cfg(test)]
 mod statements;
 #[cfg(test)]
 mod stories;

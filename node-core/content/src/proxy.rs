@@ -9,6 +9,7 @@
 #[cfg_attr(target_os = "linux", path = "proxy/channel.rs")]
 #[cfg_attr(not(target_os = "linux"), path = "proxy/no_channel.rs")]
 mod channel;
+pub(crate) mod outside;
 mod server;
 #[cfg(test)]
 #[cfg(target_os = "linux")]
@@ -24,12 +25,14 @@ use std::{
 use covey_types::{ContentId, wire};
 use serde::{Deserialize, Serialize};
 
-use self::channel::Channel;
+use self::{
+    channel::Channel,
+    outside::{OutsideRequest, PathProbe},
+};
 use crate::{
     ContentError, ContentStore, FileSelection,
     disk::{FileId, FolderHandle, Stat, StatKind},
     open_entry::{OpenEntry, Source},
-    outside::{OutsideRequest, PathProbe},
     page::FileOwner,
     path::{Bytes, TreePath},
     tree::OnDamage,

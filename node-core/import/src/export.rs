@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::{Map, Value, json};
 use ts_rs::TS;
 
-use crate::{compare::ClusterContents, extension::Extension, plain_text::PlainPasswords};
+use crate::{compare::ClusterContents, extension::Extension, passwords::PlainPasswords};
 
 /// Words that some reader of YAML takes for a switch or for `null`.
 const KEYWORDS: [&str; 9] = ["false", "n", "no", "null", "off", "on", "true", "y", "yes"];

@@ -21,6 +21,7 @@ mod format;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 mod mounts;
+mod passwords;
 mod plain_text;
 mod plan;
 mod procfile;
@@ -41,7 +42,7 @@ pub use export::ClusterFile;
 pub use files::{DiskAccess, FileRole, SourceFile};
 pub use format::{FileFormat, plan_file, plan_text};
 pub use mounts::{ComputerFacts, MountFacts, MountKind, OtherMount, PlannedMount};
-pub use plain_text::PlainPasswords;
+pub use passwords::PlainPasswords;
 pub use plan::{
     Adoption, ImportAccess, ImportNeed, ImportNote, ImportNoteKind, ImportNotes, ImportPlan,
     ImportScope, ImportedAgent, ImportedSecret, SERVER_START_MS, WrittenFiles, http_address,

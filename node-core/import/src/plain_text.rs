@@ -1,19 +1,13 @@
-//! Texts of agents and schedules that are stored without encryption, and the passwords in them.
+//! Texts of agents and schedules that are stored without encryption.
 //!
 //! The plan, the export and the report on a stolen computer all use these texts. They come from the
 //! serialized form, so a new field is covered without a change here.
 
-use std::collections::BTreeSet;
-
-use covey_types::{
-    Name,
-    agent::{AgentSpec, Runtime},
-    secret::SecretName,
-};
+use covey_types::agent::{AgentSpec, Runtime};
 use serde::Serialize;
 use serde_json::Value;
 
-use crate::{compare::ClusterContents, credential, schedule::ImportedSchedule};
+use crate::{credential, schedule::ImportedSchedule};
 
 /// Fields that hold identifiers. A password such as `postgres` occurs in them by chance.
 const IDENTIFIER_FIELDS: [&str; 14] = [
@@ -41,15 +35,6 @@ pub(crate) struct PlainField {
     /// Keys that lead to the text.
     path: Vec<String>,
     pub(crate) text: String,
-}
-
-/// Passwords in the plain texts of a cluster.
-#[derive(Debug, Default)]
-pub struct PlainPasswords {
-    /// Secrets whose value also occurs in a plain text.
-    pub secrets: BTreeSet<SecretName>,
-    /// Fields that have the value of a secret or look like a password, such as `shop: db.command`.
-    pub places: BTreeSet<String>,
 }
 
 impl PlainField {
@@ -88,7 +73,8 @@ impl PlainField {
         matches!(&*self.path, [.., parent, _] if parent == "env")
     }
 
-    fn looks_like_password(&self) -> bool {
+    /// Returns `true` if the name or the text of the field suggests a password.
+    pub(crate) fn looks_like_password(&self) -> bool {
         let key = self.path.last().map_or("", String::as_str);
         let is_option = |word: &str| {
             let (name, value) = word.split_once('=').unwrap_or((word, ""));
@@ -99,37 +85,6 @@ impl PlainField {
         key.ends_with(".env")
             || credential::is_credential(key, &self.text)
             || self.text.split_whitespace().any(is_option)
-    }
-}
-
-impl ClusterContents {
-    /// Searches all agents and schedules for the known values of secrets, and for texts that look
-    /// like passwords.
-    #[must_use]
-    pub fn plain_passwords(&self) -> PlainPasswords {
-        let mut found = PlainPasswords::default();
-        let mut search = |owner: &Name, fields: Vec<PlainField>| {
-            for field in fields {
-                let secrets = self.secrets.iter().filter(|(_, value)| {
-                    value
-                        .as_ref()
-                        .is_some_and(|value| credential::occurs(value.reveal(), &field.text))
-                });
-                let secrets: Vec<SecretName> = secrets.map(|(name, _)| name.clone()).collect();
-                if !secrets.is_empty() || field.looks_like_password() {
-                    found.places.insert(format!("{owner}: {}", field.name()));
-                }
-                found.secrets.extend(secrets);
-            }
-        };
-
-        for agent in &self.agents {
-            search(&agent.spec.name, PlainField::of_agent(&agent.spec));
-        }
-        for schedule in &self.schedules {
-            search(&schedule.name, PlainField::of_schedule(schedule));
-        }
-        found
     }
 }
 

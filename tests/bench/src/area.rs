@@ -139,7 +139,7 @@ impl Area {
             Self::Comms => comms::measure(report).await,
             Self::Supervision => supervision::measure(report, private).await,
             Self::Consensus => consensus::measure(report).await,
-            Self::Events => events::measure(report).await,
+            Self::Events => Box::pin(events::measure(report)).await,
             Self::Sessions => sessions::measure(report).await,
             Self::Economics => economics::measure(report).await,
             Self::Panel => panel::measure(report).await,

@@ -103,7 +103,7 @@ fn run(arguments: Arguments) -> Result<ExitCode, BenchError> {
         let measurement = runtime.block_on(async {
             let peers = arguments.peers.as_deref();
             let measurement = area.measure(&mut report, arguments.private, peers);
-            tokio::time::timeout(AREA_TIMEOUT, measurement).await
+            tokio::time::timeout(AREA_TIMEOUT, Box::pin(measurement)).await
         });
         report.end();
         if let Err(error) = measurement.unwrap_or(Err(BenchError::AreaTimedOut)) {

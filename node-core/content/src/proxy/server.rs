@@ -17,9 +17,9 @@ use crate::{
     ContentError,
     disk::{self, FolderHandle, Place, Stat, StatKind},
     open_entry::OpenEntry,
-    outside,
     page::FileOwner,
     path::{Bytes, system_name},
+    proxy::outside,
     unsaved::move_files,
     walk,
 };

@@ -10,8 +10,11 @@ use std::{
 };
 
 use crate::{
-    ContentError, FileProxy, OutsideFiles, OutsidePlace, disk::StatKind, open_entry::OpenEntry,
-    outside::PlaceOperation, proxy::Response, walk::DiskEntry,
+    ContentError, FileProxy, OutsideFiles, OutsidePlace,
+    disk::StatKind,
+    open_entry::OpenEntry,
+    proxy::{Response, outside::PlaceOperation},
+    walk::DiskEntry,
 };
 
 /// Files that a scan reads.

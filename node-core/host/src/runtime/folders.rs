@@ -269,7 +269,7 @@ impl DataFolders {
         Ok(outcome)
     }
 
-    /// Replaces the files of a folder that was just snapshotted, and records that by `commit`.
+    /// Replaces the files of a freshly snapshotted folder, and records that by `commit`.
     fn replace_folder(
         &self,
         name: &Name,

@@ -389,7 +389,7 @@ impl Driver {
             DriverRequest::Watched => {}
             DriverRequest::Stop { reason } => self.leave(reason, Command::Leave).await,
             DriverRequest::Detach { reason, kind } => {
-                self.leave(reason, Command::Detach(kind)).await
+                self.leave(reason, Command::Detach(kind)).await;
             }
             DriverRequest::Kill => return Some(StopCause::Killed),
             #[cfg(test)]

@@ -1,7 +1,19 @@
 // Agents as table rows. The replicas of a service share one row.
 
 import type { AgentTraffic, AgentView } from "$lib/ipc/bindings";
-import { addressOf, type AgentAddress, type AgentStatus, exitCause, keyFigure, kindOf, KINDS, runtimeLabel, STATUSES, statusOf, type Tone } from "$lib/format/agent";
+import {
+  addressOf,
+  type AgentAddress,
+  type AgentStatus,
+  exitCause,
+  keyFigure,
+  kindOf,
+  KINDS,
+  runtimeLabel,
+  STATUSES,
+  statusOf,
+  type Tone,
+} from "$lib/format/agent";
 import { byName } from "$lib/format/id";
 import { count, pluralize } from "$lib/format/number";
 import { groupBy } from "$lib/format/text";

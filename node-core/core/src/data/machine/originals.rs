@@ -25,7 +25,7 @@ impl Evaluation<'_> {
             return true;
         }
 
-        // A start waits just as long.
+        // A start waits equally long.
         let inputs = supervision.decision_inputs(self.view, self.candidates);
         folder.confirmation.is_pending()
             && (!supervision.is_settled() || inputs.wait_for_unseen_member(desired).is_some())

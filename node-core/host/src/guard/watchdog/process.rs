@@ -103,8 +103,8 @@ fn stop_expired<'a>(scope: &'a Scope<'a, '_>, renewal: &mut Renewal) {
         // A disk that hangs may be the reason for the silence, and must not delay the stop.
         let marker = marker.clone();
         scope.spawn(move || drop(File::create(marker)));
-        for id in containers.iter().cloned() {
-            let socket = socket.clone();
+        for id in &*containers {
+            let (socket, id) = (socket.clone(), id.clone());
             scope.spawn(move || stop_container(&socket, &id, grace));
         }
     }

@@ -121,10 +121,10 @@ impl Engine {
                     // Podman 4.3 often omits that event, but cleans up a second time after a stop.
                     Some("cleanup") if is_cleaned_up => return true,
                     Some("cleanup") => {
-                        (is_cleaned_up, deadline) = (true, Instant::now() + EVENT_TIMEOUT)
+                        (is_cleaned_up, deadline) = (true, Instant::now() + EVENT_TIMEOUT);
                     }
                     Some("die") if !description.is_null() && !is_cleaned_up => {
-                        deadline = start + SIGNAL_TIMEOUT
+                        deadline = start + SIGNAL_TIMEOUT;
                     }
                     Some("kill") => deadline = start + SIGNAL_TIMEOUT,
                     Some(_) | None => {}

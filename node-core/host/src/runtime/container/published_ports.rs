@@ -1,4 +1,4 @@
-//! TCP ports that the containers of this computer publish, whoever has created them.
+//! TCP ports that the containers of this computer publish, including foreign containers.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -111,7 +111,7 @@ impl NodeImages {
             match Box::pin(self.copy_from(store, peer, &request)).await {
                 Ok(()) => return true,
                 Err(error) => {
-                    tracing::debug!(%peer, image = image.name, %error, "no copy of the image")
+                    tracing::debug!(%peer, image = image.name, %error, "no copy of the image");
                 }
             }
         }

@@ -1,6 +1,6 @@
 //! Changes to the original folders of a stack that has continued without them.
 //!
-//! Such changes branch off just before the version of the folder. As a child of that version, they
+//! Such changes branch off right before the version of the folder. As a child of that version, they
 //! would pass for the newest data of a stack that has been idle since.
 
 use serde::{Deserialize, Serialize};

@@ -119,11 +119,14 @@ impl Project {
         }
 
         let (root, _) = self.data_root_of(source);
-        match record.reason {
-            _ if root != source => format!("part of {root}"),
-            MountReason::Unexamined if class == MountClass::Data => "a volume of this stack".into(),
-            MountReason::Own if !self.writes_to(source) => "read-only, so a copy travels".into(),
-            reason => reason.to_string(),
+        if root != source {
+            format!("part of {root}")
+        } else if record.reason == MountReason::Unexamined && class == MountClass::Data {
+            "a volume of this stack".to_owned()
+        } else if record.reason == MountReason::Own && !self.writes_to(source) {
+            "read-only, so a copy travels".to_owned()
+        } else {
+            record.reason.to_string()
         }
     }
 }

@@ -67,8 +67,8 @@ fn return_touches_only_changed_files_of_writable_mounts() {
 
     assert_eq!([home.read("state"), home.read("conf")], ["changed", "conf"]);
     assert_eq!(home.read("db/kind/new"), "new");
-    assert_eq!(stat("db/kind/new").ino(), stat("db/twin").ino());
-    assert!(stat("conf").uid() != 0 || stat("db/twin").uid() == 999);
+    assert_eq!(stat("db/kind/new").ino(), stat("db/same").ino());
+    assert!(stat("conf").uid() != 0 || stat("db/same").uid() == 999);
     assert!(!home.path("db/old").exists());
     assert_eq!(stamps(), before);
 }

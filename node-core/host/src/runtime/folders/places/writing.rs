@@ -36,7 +36,7 @@ pub(super) struct WriteIntent {
 }
 
 impl DataFolders {
-    /// Changes the places from the snapshot that was just taken to `snapshot`. The caller commits by
+    /// Changes the places from their fresh snapshot to `snapshot`. The caller commits by
     /// opening its version, and then calls [`Self::repair_places`].
     pub(in crate::runtime::folders) fn write_places(
         &self,
@@ -131,7 +131,7 @@ impl DataFolders {
         Ok(self.content.replace_paths(tree, &keys, None).map_err(to_io_error)?.content)
     }
 
-    /// Moves data from the node's own folder, which was just snapshotted, into an empty place.
+    /// Moves data from the node's own folder, which has a fresh snapshot, into an empty place.
     pub(super) fn fill(&self, name: &Name, grant: PlaceGrant) -> io::Result<()> {
         let _guard = self.guard();
         let key = grant.data_path.clone();

@@ -27,8 +27,8 @@ const ORIGINAL_FILES: &str =
 /// Every kind of change, in the data folder of another computer.
 const WORK: &str =
     "echo own > own; cd mounts; for f in state-* conf-*; do printf changed > $f; done
-    cd db-*; rm -r old kind link; mkdir -m 750 kind; printf new > kind/new; ln kind/new twin
-    ln -s large link; sed -i 's/^30000$/xxxxx/; 50000q' large; chown 999:999 twin || true";
+    cd db-*; rm -r old kind link; mkdir -m 750 kind; printf new > kind/new; ln kind/new same
+    ln -s large link; sed -i 's/^30000$/xxxxx/; 50000q' large; chown 999:999 same || true";
 
 pub(super) struct Computer {
     pub(super) folders: DataFolders,
