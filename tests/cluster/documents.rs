@@ -66,9 +66,6 @@ const SUBSTITUTIONS: &[(&str, &str, &str)] = &[
     ("notes yesterday", "notes newest", "the test of backups moves the clock"),
     ("/mnt/backup", "backup", "a folder of the test"),
     ("covey agent pull", ": covey agent pull", "the test has no internet"),
-    ("covey agent images", ": covey agent images", "the tests of stacks have a registry"),
-    ("covey agent undo", ": covey agent undo", "the tests of stacks have a registry"),
-    ("covey registry", ": covey registry", "the tests of stacks have a registry"),
     ("covey agent set shop", ": covey agent set shop", "the test of projects has their images"),
     ("covey https add", "certificate; covey https add", "files that are there"),
     ("covey data import", ": covey data import", "the test of backups has a new cluster"),
@@ -196,6 +193,8 @@ fn pages(root: &Path) -> Vec<String> {
         names.filter(|name| name.ends_with(".md")).map(|name| format!("docs/{name}")).collect();
     // Its commands would install packages and services on the machine of the test.
     pages.retain(|page| page != "docs/installation.md");
+    // These need a stack under Compose and a registry, which the tests in `stacks` have.
+    pages.retain(|page| !page.starts_with("docs/stack"));
     pages.sort();
     pages.insert(0, "README.md".to_owned());
     pages

@@ -22,6 +22,7 @@ use crate::{
     path::TreePath,
     proxy::outside::{EntryChange, PlaceOperation, SavedState},
     store::hash,
+    tree::OnDamage,
     walk::Exclusions,
 };
 
@@ -214,6 +215,11 @@ impl PlaceWriter<'_> {
                 }
                 EntryKind::File { content, .. } => {
                     if let Some(source) = self.link_source(new) {
+                        // The source must be in the tree. A link to an excluded file would put
+                        // that file into the next snapshot.
+                        let PlaceUpdate { store, target, .. } = *self.update;
+                        store.visit(target, source, OnDamage::Fail, |_| Ok(()))?;
+
                         let link = EntryChange::CreateHardLink(source.clone());
                         return self.change(path, link).map(drop);
                     }
@@ -225,7 +231,7 @@ impl PlaceWriter<'_> {
 
         // Inner folders come first, because the final mode of a folder may forbid changes in it.
         for (path, attributes) in folders.into_iter().rev() {
-            self.change(&path, EntryChange::SetAttributes(attributes))?;
+            self.change(&path, EntryChange::SetFolderAttributes(attributes))?;
         }
         Ok(())
     }
@@ -278,7 +284,11 @@ impl PlaceWriter<'_> {
         let mut attributes = new.attributes.clone();
         if self.update.origin == TreeOrigin::Snapshot {
             let same = old.filter(|old| {
-                old.content() == new.content() && old.attributes.owner == attributes.owner
+                // A wider mode or ACL would let other users run or change the program.
+                old.content() == new.content()
+                    && old.attributes.owner == attributes.owner
+                    && old.attributes.mode == attributes.mode
+                    && old.attributes.extended == attributes.extended
             });
             attributes.mode &= !Attributes::SET_ID_BITS | same.map_or(0, |old| old.attributes.mode);
         }

@@ -88,6 +88,28 @@ fn snapshot_confers_no_privileges_and_changes_no_other_hard_link() {
 }
 
 #[test]
+fn file_that_is_swapped_in_for_a_folder_gets_no_privileges() {
+    let computer = Computer::new();
+    let path = computer.path("home/db/new");
+    let mut entry = folder("mounts/db/new");
+    entry.attributes.mode = 0o6755;
+    let swap = || if fs::remove_dir(&path).is_ok() { fs::write(&path, "program") } else { Ok(()) };
+
+    assert!(computer.update(in_place(vec![entry]), &swap).is_err());
+    assert_eq!(fs::metadata(&path).unwrap().mode() & Attributes::SET_ID_BITS, 0);
+}
+
+#[test]
+fn forged_hard_link_does_not_expose_an_excluded_file() {
+    let computer = Computer::new();
+    fs::write(computer.path("home/db/a.tmp"), "private").unwrap();
+    let entries = in_place(vec![file("mounts/db/copy", Some("mounts/db/a.tmp"))]);
+
+    assert!(computer.update(entries, &|| Ok(())).is_err());
+    assert!(!computer.path("home/db/copy").exists());
+}
+
+#[test]
 fn files_that_no_snapshot_has_are_kept() {
     let computer = Computer::new();
     for name in ["sub/a.tmp", "b.tmp"] {

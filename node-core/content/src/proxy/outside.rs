@@ -114,6 +114,8 @@ pub(crate) enum EntryChange {
     CreateLink(Bytes),
     CreateHardLink(TreePath),
     SetAttributes(Attributes),
+    /// Refuses a file, which the mode of a folder could make a setuid program.
+    SetFolderAttributes(Attributes),
 }
 
 /// State of an entry in the last snapshot. An entry in another state has unsaved changes.

@@ -29,6 +29,16 @@ impl Host {
         self.inner.on_disk(move |folders| folders.grant(&name, &project, &volumes)).await
     }
 
+    /// Checks that the bind mounts of `project` have the data of the stack, or get it at its start.
+    ///
+    /// # Errors
+    ///
+    /// The stack uses a copy in the node's own folder, as after an import.
+    pub async fn check_in_place(&self, name: &Name, project: &Project) -> io::Result<()> {
+        let (name, project) = (name.clone(), project.clone());
+        self.inner.on_disk(move |folders| folders.check_in_place(&name, &project)).await
+    }
+
     /// Prepares an update to `project` after a person has moved or deleted a folder that only the
     /// former version mounts. No update begins while snapshots fail for lack of that folder.
     ///
@@ -137,12 +147,37 @@ impl Host {
         self.inner.on_disk(move |folders| folders.reach(|files| files.read(&path))).await
     }
 
+    /// Checks that no link in a writable place, which a snapshot or a container may have made,
+    /// leads `path` out of that place.
+    ///
+    /// # Errors
+    ///
+    /// There is such a link, or the path cannot be read.
+    pub async fn check_links(&self, path: &Path) -> io::Result<()> {
+        let target = self.probe_path(path, 0).await?.path;
+        let mut others: Vec<PlaceGrant> = self.all_grants().into_values().flatten().collect();
+        others.retain(|grant| grant.is_writable() && !target.starts_with(&grant.path));
+
+        for folder in path.ancestors().skip(1) {
+            let folder = self.probe_path(folder, 0).await?.path;
+            if others.iter().any(|grant| folder.starts_with(&grant.path)) {
+                return Err(io::Error::other(format!(
+                    "a link in the data of a stack leads to {}, and Covey doesn't follow it",
+                    target.display()
+                )));
+            }
+        }
+        Ok(())
+    }
+
     /// Overwrites a file, which keeps its inode and its owner, or creates one.
     ///
     /// # Errors
     ///
     /// I/O errors, also for a symbolic link. The file may be partly written.
     pub async fn write_path(&self, path: &Path, bytes: Vec<u8>) -> io::Result<()> {
+        self.check_links(path).await?;
+
         let path = path.to_owned();
         self.inner.on_disk(move |folders| folders.reach(|files| files.write(&path, &bytes))).await
     }

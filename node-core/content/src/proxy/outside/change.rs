@@ -31,7 +31,10 @@ pub(super) fn apply(
     path: &TreePath,
     change: EntryChange,
 ) -> io::Result<Option<File>> {
-    let keeps_inode = matches!(change, EntryChange::Patch(_) | EntryChange::SetAttributes(_));
+    let keeps_inode = matches!(
+        change,
+        EntryChange::Patch(_) | EntryChange::SetAttributes(_) | EntryChange::SetFolderAttributes(_)
+    );
     if !open.place.may_write(path) {
         return Err(io::Error::other("Covey may not write there"));
     }
@@ -62,7 +65,12 @@ pub(super) fn apply(
             make_way(&entry)?;
             entry.create_hard_link(&source)?;
         }
-        EntryChange::SetAttributes(attributes) => set_attributes(&entry, &attributes)?,
+        EntryChange::SetAttributes(attributes) => {
+            set_attributes(&entry, &attributes, OFlags::RDONLY)?;
+        }
+        EntryChange::SetFolderAttributes(attributes) => {
+            set_attributes(&entry, &attributes, OFlags::DIRECTORY)?;
+        }
     }
     Ok(None)
 }
@@ -163,13 +171,13 @@ fn make_way(entry: &Place) -> io::Result<()> {
     Err(ErrorKind::AlreadyExists.into())
 }
 
-fn set_attributes(entry: &Place, attributes: &Attributes) -> io::Result<()> {
+fn set_attributes(entry: &Place, attributes: &Attributes, flags: OFlags) -> io::Result<()> {
     if entry.stat()?.kind == StatKind::Link {
         let result = attributes.owner.map_or(Ok(()), |owner| disk::change_owner(entry, owner));
         return if_supported(result);
     }
 
-    let file = open_name(&*entry.parent, &entry.name, OFlags::RDONLY)?;
+    let file = open_name(&*entry.parent, &entry.name, flags)?;
     let stat = stat_of(&file)?;
     if stat.kind == StatKind::Special || stat.has_hard_links() {
         return Err(io::Error::other("another program is changing it"));

@@ -105,6 +105,16 @@ impl DataFolders {
         };
         if is_in_place && let Err(error) = self.write_closed(name, &mut folder, &start) {
             tracing::warn!(agent = %name, %error, "restored files are written at the next start");
+
+            // A failure would cancel a rollback, and run the newer version on the older data. The
+            // start of the older version reports the error instead.
+            if replacement.fork.is_none() && !self.catalog(name).has_folder_for(&start) {
+                // An applied replacement counts as a success, whatever this step returns.
+                self.update(name, |catalog| catalog.replacement = None)?;
+                return Err(io::Error::other(format!(
+                    "the write failed, and the next start repeats it: {error}"
+                )));
+            }
         }
         Ok(())
     }

@@ -12,7 +12,7 @@ use covey_types::{
     agent::{Mount, Project},
 };
 
-use crate::runtime::folders::DataFolders;
+use crate::runtime::folders::{DataFolders, PlaceGrant};
 
 /// Checked sources of the data mounts of a project.
 #[derive(Debug)]
@@ -42,7 +42,10 @@ impl MountSources {
 
         for source in project.mount_sources() {
             let (root, rest) = project.data_root_of(source);
-            let Some(key) = project.data_path(root) else { continue };
+            let Some(key) = project.data_path(root) else {
+                check_inner_source(folders, &grants, project, source)?;
+                continue;
+            };
 
             if let Some(grant) = grants.iter().find(|grant| grant.data_path == key) {
                 let path = format!("{}{rest}", grant.path.display());
@@ -81,6 +84,36 @@ impl MountSources {
             }
         }
     }
+}
+
+/// Checks that a source of another class than data has its planned location, if the way there
+/// passes a place in which a snapshot can put links.
+fn check_inner_source(
+    folders: &DataFolders,
+    grants: &[PlaceGrant],
+    project: &Project,
+    source: &str,
+) -> io::Result<()> {
+    let is_written = |folder: &Path| {
+        let key = project.data_path(&folder.to_string_lossy());
+        let mut writable = grants.iter().filter(|grant| grant.is_writable());
+        writable.any(|grant| grant.path == folder || key.as_ref() == Some(&grant.data_path))
+    };
+    let planned = project.mounts.get(source).and_then(|record| record.real_path.as_deref());
+    let (path, planned) = (Path::new(source), Path::new(planned.unwrap_or(source)));
+    if !path.is_absolute() || !path.ancestors().chain(planned.ancestors()).any(is_written) {
+        return Ok(());
+    }
+
+    let present = folders.reach(|files| files.probe(path, 0))?.path;
+    if present == planned {
+        return Ok(());
+    }
+    Err(io::Error::other(format!(
+        "the mount of {source} now leads to {}, and Covey doesn't follow new links. Restore an \
+         earlier snapshot, or write the new path into the compose file and apply it",
+        present.display()
+    )))
 }
 
 fn kind_without_links(folders: &DataFolders, path: &Path, source: &str) -> io::Result<PathKind> {

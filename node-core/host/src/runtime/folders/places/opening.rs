@@ -100,6 +100,28 @@ impl DataFolders {
         self.activate(name, folder, request, used).map(drop)
     }
 
+    /// Fails if the next start would use the node's own copy of a bind mount of `project`.
+    pub(crate) fn check_in_place(&self, name: &Name, project: &Project) -> io::Result<()> {
+        let record = self.place_record(name)?;
+        for (key, mount) in data_sources(project) {
+            if !mount.source.starts_with('/') || !self.has_own_copy(name, &record, &key) {
+                continue;
+            }
+
+            let offer = record.offered.get(&key);
+            if !offer.map_or(Ok(false), |grant| self.can_fill(name, grant))? {
+                return Err(io::Error::other(format!(
+                    "the stack uses Covey's copy {copy} instead of {place}. Stop the stack, put \
+                     the files that you want at {place}, and move the copy out of Covey's folder. \
+                     Then add a comment to the compose file, apply it, and start the stack",
+                    copy = self.path(name).join(&key).display(),
+                    place = mount.source
+                )));
+            }
+        }
+        Ok(())
+    }
+
     /// Brings the places of a stopped stack to the snapshot of `start`, and fills the offered places
     /// with the data that lies in the node's own folder.
     pub(crate) fn write_back(&self, name: &Name, start: &DataStart) -> io::Result<()> {
@@ -243,11 +265,7 @@ impl DataFolders {
         mut used: Grants,
     ) -> io::Result<Vec<PlaceGrant>> {
         let record = self.place_record(name)?;
-        let has_own_copy = |key: &String, _: &mut PlaceGrant| {
-            !record.active.contains_key(key)
-                && !record.dormant.contains_key(key)
-                && self.path(name).join(key).symlink_metadata().is_ok()
-        };
+        let has_own_copy = |key: &String, _: &mut PlaceGrant| self.has_own_copy(name, &record, key);
         let copied: Grants = used.extract_if(.., has_own_copy).collect();
 
         self.update_places(name, |record| {
@@ -263,11 +281,7 @@ impl DataFolders {
 
         let mut dropped = Vec::new();
         for (key, grant) in copied {
-            if grant.kind == PathKind::Folder
-                && grant.writable.contains(&key)
-                && self.path(name).join(&key).is_dir()
-                && self.outside()?.probe(&grant.path, 1)?.is_empty_folder()
-            {
+            if self.can_fill(name, &grant)? {
                 self.fill(name, grant)?;
             } else {
                 self.update_places(name, |record| drop(record.offered.remove(&key)))?;
@@ -275,6 +289,21 @@ impl DataFolders {
             }
         }
         Ok(dropped)
+    }
+
+    /// Returns `true` if the files of `key` lie in the node's own folder.
+    fn has_own_copy(&self, name: &Name, record: &PlaceRecord, key: &str) -> bool {
+        !record.active.contains_key(key)
+            && !record.dormant.contains_key(key)
+            && self.path(name).join(key).symlink_metadata().is_ok()
+    }
+
+    /// Returns `true` if the node's own copy can move into the place of `grant`.
+    fn can_fill(&self, name: &Name, grant: &PlaceGrant) -> io::Result<bool> {
+        Ok(grant.kind == PathKind::Folder
+            && grant.writable.contains(&grant.data_path)
+            && self.path(name).join(&grant.data_path).is_dir()
+            && self.outside()?.probe(&grant.path, 1)?.is_empty_folder())
     }
 }
 

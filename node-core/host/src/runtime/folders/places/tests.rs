@@ -5,7 +5,7 @@ mod computer;
 use std::{
     cell::Cell,
     collections::BTreeSet,
-    fs,
+    fs, io,
     os::unix::fs::{MetadataExt as _, symlink},
     panic::{self, AssertUnwindSafe},
     sync::Arc,
@@ -67,8 +67,8 @@ fn return_touches_only_changed_files_of_writable_mounts() {
 
     assert_eq!([home.read("state"), home.read("conf")], ["changed", "conf"]);
     assert_eq!(home.read("db/kind/new"), "new");
-    assert_eq!(stat("db/kind/new").ino(), stat("db/same").ino());
-    assert!(stat("conf").uid() != 0 || stat("db/same").uid() == 999);
+    assert_eq!(stat("db/kind/new").ino(), stat("db/second").ino());
+    assert!(stat("conf").uid() != 0 || stat("db/second").uid() == 999);
     assert!(!home.path("db/old").exists());
     assert_eq!(stamps(), before);
 }
@@ -86,6 +86,26 @@ fn file_that_is_edited_after_a_crash_is_set_aside() {
     assert_eq!(home.listing(), original);
     let stash = home.folders.stashes(&name()).pop().unwrap().path;
     assert_eq!(fs::read(stash.join(home.key("db")).join("same")).unwrap(), b"edited");
+}
+
+#[test]
+fn restore_that_fails_after_its_checks_is_reported_and_repeated() {
+    let mut home = Computer::new().adopted();
+    let first = home.head().snapshot.unwrap().files;
+    fs::remove_file(home.path("db/same")).unwrap();
+    home.run(&home.head(), MOUNTS).unwrap();
+    home.folders.container_check = |paths| {
+        let is_written = paths.iter().any(|path| path.join("same").exists());
+        if is_written { Err(io::Error::other("a container has started")) } else { Ok(()) }
+    };
+
+    let error = home.try_restore(first.content).unwrap_err();
+
+    assert!(error.contains("next start"), "{error}");
+    assert!(home.folders.catalog(&name()).replacement.is_none());
+    home.reboot();
+    home.run(&home.head(), MOUNTS).unwrap();
+    assert_eq!(home.read("db/same"), "db/same");
 }
 
 #[test]
@@ -197,6 +217,25 @@ fn release_fills_a_new_place_despite_a_crash_at_any_step() {
             return assert!(!own.exists());
         }
     }
+}
+
+#[test]
+fn own_copy_beside_a_place_with_files_is_refused_until_it_is_moved() {
+    let home = Computer::new().adopted();
+    let own = home.folders.path(&name()).join(home.key("later"));
+    let check = || home.folders.check_in_place(&name(), &home.project("db later"));
+    fs::create_dir(&own).unwrap();
+    assert!(check().is_err());
+
+    home.grant("db later").unwrap();
+    check().unwrap();
+    fs::write(home.path("later/rows"), "rows").unwrap();
+    assert!(check().unwrap_err().to_string().contains("Covey's copy"));
+
+    fs::rename(own, home.path("moved")).unwrap();
+    check().unwrap();
+    home.run(&home.head(), "db later").unwrap();
+    assert_eq!(home.folders.grants(&name()).unwrap().len(), 2);
 }
 
 #[test]

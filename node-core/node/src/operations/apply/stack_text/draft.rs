@@ -93,8 +93,25 @@ pub(crate) async fn plan(
 
     stack.spec.set_document(Some(document));
     stack.mount_choices.extend(draft.mounts.unwrap_or_default());
+
+    // Applying the plan grants its mounts, and the person sees only those of the text.
+    let stated = bind_mounts(stack);
     contents.keep_outside_changes(stack);
+    if let Some(mount) = bind_mounts(stack).iter().find(|mount| !stated.contains(mount)) {
+        let message = format!(
+            "the mount {mount} was added to {name} outside its text; add it to the text to keep \
+             it, or roll the stack back"
+        );
+        return Ok(Err(message.into()));
+    }
     Ok(Ok(plan))
+}
+
+/// Returns the bind mounts of all services, as `SOURCE:TARGET[:OPTIONS]`.
+fn bind_mounts(stack: &ImportedAgent) -> Vec<String> {
+    let Some(project) = stack.spec.compose_project() else { return Vec::new() };
+    let volumes = project.services.values().flat_map(|service| &service.volumes);
+    volumes.filter(|volume| volume.starts_with('/')).cloned().collect()
 }
 
 /// Returns a path in the folder of a stack that is outside of all its present mounts.

@@ -91,6 +91,13 @@ pub(crate) async fn grant(
 
     let operation = node.parts.stacks.begin(name, StackStep::Copying).await?;
     host.grant(name, &project).await?;
+    if old.is_some()
+        && let Err(error) = host.check_in_place(name, &project).await
+    {
+        host.revoke(name).await?;
+        return Err(error);
+    }
+
     host.drop_missing_places(name, &project).await?;
     let result = host.precopy(name, Arc::clone(&operation.copy)).await;
     if result.is_err() {

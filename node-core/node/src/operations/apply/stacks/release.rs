@@ -57,6 +57,7 @@ async fn hand_over(
     if plan.is_away {
         bring_home(commands, operation).await?;
     }
+    node.parts.host.check_in_place(name, project).await?;
     operation.enter(StackStep::Stopping);
     if operation.stop_agent().await? > 0 {
         return Err(io::Error::other(
@@ -154,12 +155,16 @@ async fn fill_volumes(
     let host = &node.parts.host;
     host.revoke(&spec.name).await?;
     host.grant(&spec.name, &new).await?;
-    host.write_back(&spec.name).await
+    host.write_back(&spec.name).await?;
+    host.check_in_place(&spec.name, project).await
 }
 
 /// Writes a file of the stack, and keeps its former text beside it.
 async fn write_file(node: &NodeHandle, path: &Path, text: &str) -> io::Result<()> {
     let host = &node.parts.host;
+    // The former text of a link would be a copy of any file of the computer.
+    host.check_links(path).await?;
+
     if let Some(former) = stack_text::read_file(node, path).await.map_err(io::Error::other)? {
         let backup = format!("{}.before-release-{}", path.display(), clock::wall().0 / 1_000);
         host.write_path(Path::new(&backup), former.into_bytes()).await?;

@@ -27,8 +27,8 @@ const ORIGINAL_FILES: &str =
 /// Every kind of change, in the data folder of another computer.
 const WORK: &str =
     "echo own > own; cd mounts; for f in state-* conf-*; do printf changed > $f; done
-    cd db-*; rm -r old kind link; mkdir -m 750 kind; printf new > kind/new; ln kind/new same
-    ln -s large link; sed -i 's/^30000$/xxxxx/; 50000q' large; chown 999:999 same || true";
+    cd db-*; rm -r old kind link; mkdir -m 750 kind; printf new > kind/new; ln kind/new second
+    ln -s large link; sed -i 's/^30000$/xxxxx/; 50000q' large; chown 999:999 second || true";
 
 pub(super) struct Computer {
     pub(super) folders: DataFolders,
@@ -97,6 +97,10 @@ impl Computer {
     }
 
     pub(super) fn restore(&self, content: ContentId) {
+        self.try_restore(content).unwrap();
+    }
+
+    pub(super) fn try_restore(&self, content: ContentId) -> Result<(), String> {
         let replacement = Replacement {
             id: 1,
             content,
@@ -106,7 +110,8 @@ impl Computer {
             resolves: None,
             fork: None,
         };
-        self.folders.apply_replacement(&name(), &self.head(), &replacement).unwrap();
+        let result = self.folders.apply_replacement(&name(), &self.head(), &replacement);
+        result.map_err(|error| error.to_string())
     }
 
     /// Lets another computer change the data, and returns the start from its last snapshot.
@@ -162,7 +167,7 @@ impl Computer {
         self.project(mount).data_path(self.path(mount).to_str().unwrap()).unwrap()
     }
 
-    fn project(&self, mounts: &str) -> Project {
+    pub(super) fn project(&self, mounts: &str) -> Project {
         let (mut volumes, mut records) = (Vec::new(), BTreeMap::new());
         for mount in mounts.split(' ') {
             let (name, access) = mount.split_once(':').unwrap_or((mount, "rw"));
