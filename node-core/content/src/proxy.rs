@@ -25,12 +25,9 @@ use std::{
 use covey_types::{ContentId, wire};
 use serde::{Deserialize, Serialize};
 
-use self::{
-    channel::Channel,
-    outside::{OutsideRequest, PathProbe},
-};
+use self::{channel::Channel, outside::OutsideRequest};
 use crate::{
-    ContentError, ContentStore, FileSelection,
+    ContentError, ContentStore, FileSelection, PathProbe,
     disk::{FileId, FolderHandle, Stat, StatKind},
     open_entry::{OpenEntry, Source},
     page::FileOwner,

@@ -41,11 +41,12 @@ pub use compose::DEFAULT_FILES;
 pub use export::ClusterFile;
 pub use files::{DiskAccess, FileRole, SourceFile};
 pub use format::{FileFormat, plan_file, plan_text};
-pub use mounts::{ComputerFacts, MountFacts, MountKind, OtherMount, PlannedMount};
+pub use mounts::{ComputerFacts, MountFacts, MountKind, OtherMount};
 pub use passwords::PlainPasswords;
 pub use plan::{
     Adoption, ImportAccess, ImportNeed, ImportNote, ImportNoteKind, ImportNotes, ImportPlan,
-    ImportScope, ImportedAgent, ImportedSecret, SERVER_START_MS, WrittenFiles, http_address,
+    ImportScope, ImportedAgent, ImportedSecret, PlannedMount, SERVER_START_MS, WrittenFiles,
+    http_address,
 };
 pub use schedule::{ImportedSchedule, ImportedTask};
 pub use source::{ImportError, ImportOptions};

@@ -11,5 +11,4 @@ mod facts;
 #[cfg(test)]
 mod tests;
 
-pub use classifier::PlannedMount;
 pub use facts::{ComputerFacts, MountFacts, MountKind, OtherMount};

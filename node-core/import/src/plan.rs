@@ -18,7 +18,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 pub use self::adoption::{Adoption, WrittenFiles};
-use crate::{mounts::PlannedMount, schedule::ImportedSchedule, stack::StackSources};
+use crate::{schedule::ImportedSchedule, stack::StackSources};
 
 /// Timeout for the start of a program with a port, in milliseconds: servers load data first.
 pub const SERVER_START_MS: u64 = 60_000;
@@ -82,6 +82,27 @@ pub struct ImportedAgent {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub adoption: Option<Adoption>,
+}
+
+/// Mount of a planned stack.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct PlannedMount {
+    /// Name of a volume, or absolute path.
+    pub source: String,
+    pub class: MountClass,
+    /// Reason for the class, as a phrase.
+    pub reason: String,
+    /// Size of the files in bytes; `None` if the plan has not measured it.
+    pub bytes: Option<u64>,
+    /// Number of files; `None` like `bytes`.
+    pub files: Option<u64>,
+    /// Bytes that the files and one snapshot take on each computer; `None` without a snapshot of
+    /// its own, or without a size.
+    pub needed_bytes: Option<u64>,
+    /// Classes that a person can ask for, including the present one.
+    pub choices: Vec<MountClass>,
+    /// Sentence on why the plan cannot be applied.
+    pub obstacle: Option<String>,
 }
 
 /// Variable of a file as a secret.

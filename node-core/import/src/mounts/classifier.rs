@@ -6,32 +6,9 @@ use covey_types::agent::{
     DataFolder, MountClass, MountReason, MountRecord, PlacementStrategy, Project, Runtime,
     SystemPath, path_within,
 };
-use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 
 use super::facts::{ComputerFacts, MountFacts, MountKind};
-use crate::plan::ImportedAgent;
-
-/// Mount of a planned stack.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-pub struct PlannedMount {
-    /// Name of a volume, or absolute path.
-    pub source: String,
-    pub class: MountClass,
-    /// Reason for the class, as a phrase.
-    pub reason: String,
-    /// Size of the files in bytes; `None` if the plan has not measured it.
-    pub bytes: Option<u64>,
-    /// Number of files; `None` like `bytes`.
-    pub files: Option<u64>,
-    /// Bytes that the files and one snapshot take on each computer; `None` without a snapshot of
-    /// its own, or without a size.
-    pub needed_bytes: Option<u64>,
-    /// Classes that a person can ask for, including the present one.
-    pub choices: Vec<MountClass>,
-    /// Sentence on why the plan cannot be applied.
-    pub obstacle: Option<String>,
-}
+use crate::plan::{ImportedAgent, PlannedMount};
 
 /// Classification in progress.
 struct Classifier<'a> {

@@ -15,8 +15,9 @@ use rustix::{
     io::Errno,
 };
 
-use super::{OutsidePlace, OutsideRequest, PathKind, PlaceOperation, change, probe};
+use super::{OutsidePlace, OutsideRequest, PlaceOperation, change, probe};
 use crate::{
+    PathKind,
     disk::{self, FileId, FolderHandle, Place, Stat, StatKind},
     open_entry::OpenEntry,
     path::TreePath,

@@ -9,10 +9,11 @@ use std::{
 use rustix::io::Errno;
 
 use super::{
-    PathKind, PathProbe,
+    PathProbe,
     access::{descend, entry_below, unless_vanished},
 };
 use crate::{
+    PathKind,
     disk::{FolderHandle, StatKind},
     path::TreePath,
     walk,
