@@ -2,11 +2,23 @@
 //!
 //! Traefik reads all containers whenever one starts, ends or changes its health, and leaves out the
 //! paused ones. The end of a pause is no such event, so the route would stay away.
+//!
+//! A repair is such an event itself. No pause may overlap it, or the stacks of a computer would keep
+//! dropping each other's routes.
+
+use std::time::Duration;
 
 use covey_os::clock;
-use covey_types::{NodeId, Wall, agent::ProjectService};
+use covey_types::{
+    NodeId, Wall,
+    agent::{Project, ProjectService},
+};
 use hyper::Method;
 use serde_json::{Deserializer, Value, json};
+use tokio::{
+    sync::{RwLock, RwLockReadGuard},
+    time::{Instant, sleep, timeout},
+};
 
 use crate::runtime::container::{
     engine::{Engine, EngineError, NODE_LABEL},
@@ -16,11 +28,28 @@ use crate::runtime::container::{
 /// Time after an event in which a proxy may read the containers, in milliseconds. It covers the
 /// start of the proxy itself on a small computer.
 const REACTION_MS: u64 = 30_000;
-/// The same time after the event of a repair. It is shorter than the interval of snapshots, so that
-/// one repair does not cause the next.
+/// The same time after the event of a repair. Pauses wait for at least that long.
 const REPAIR_REACTION_MS: u64 = 1_000;
 /// Beginning of the name of the container whose start is the repair.
 const NAME: &str = "covey-refresh";
+/// Longest wait of a pause for a repair, and the reverse, so that one stack cannot block the others.
+const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Start of the latest repair. Pauses lock it for reading, and a repair for writing.
+static LAST_REPAIR: RwLock<Option<Instant>> = RwLock::const_new(None);
+
+/// Holds repairs back while it lives.
+pub(super) type PausePermit = RwLockReadGuard<'static, Option<Instant>>;
+
+/// Waits until proxies have read the containers after a repair; `None` if that takes too long.
+pub(super) async fn permit_pause() -> Option<PausePermit> {
+    timeout(WAIT_TIMEOUT, LAST_REPAIR.read()).await.ok()
+}
+
+/// Returns `true` if any service of a project [is routed](is_routed).
+pub(super) fn has_routes(project: &Project) -> bool {
+    project.services.values().any(is_routed)
+}
 
 /// Returns `true` if a proxy may find the service through the engine.
 pub(super) fn is_routed(service: &ProjectService) -> bool {
@@ -35,6 +64,7 @@ pub(super) async fn refresh(engine: Engine, node: NodeId, paused_at: Wall) {
 }
 
 async fn try_refresh(engine: &Engine, node: NodeId, paused_at: Wall) -> Result<(), EngineError> {
+    let resumed_at = Instant::now();
     let since = paused_at.0.saturating_sub(REACTION_MS) / 1_000;
     let Wall(now) = clock::wall();
     let path = format!("/events?since={since}&until={}.{:03}", now / 1_000, now % 1_000);
@@ -44,6 +74,33 @@ async fn try_refresh(engine: &Engine, node: NodeId, paused_at: Wall) -> Result<(
         return Ok(());
     }
 
+    let Ok(mut last_repair) = timeout(WAIT_TIMEOUT, LAST_REPAIR.write()).await else {
+        return cause_event(engine, node).await;
+    };
+    if *last_repair > Some(resumed_at) {
+        return Ok(());
+    }
+
+    let start = Instant::now();
+    cause_event(engine, node).await?;
+    *last_repair = Some(start);
+    await_reading(engine).await
+}
+
+/// Waits as long as a proxy needs to read all containers, after the start and the end of one.
+async fn await_reading(engine: &Engine) -> Result<(), EngineError> {
+    let start = Instant::now();
+    for container in engine.containers::<Value>(None).await? {
+        if let Some(id) = container.get("Id").and_then(Value::as_str) {
+            let _only_timed = engine.find_container(id).await;
+        }
+    }
+
+    sleep(start.elapsed() + Duration::from_millis(REPAIR_REACTION_MS)).await;
+    Ok(())
+}
+
+async fn cause_event(engine: &Engine, node: NodeId) -> Result<(), EngineError> {
     // The engine's init starts, misses its program, and ends.
     let request = json!({
         "Image": EMPTY_IMAGE,
@@ -51,7 +108,7 @@ async fn try_refresh(engine: &Engine, node: NodeId, paused_at: Wall) -> Result<(
         "Labels": { NODE_LABEL: node, "traefik.enable": "false" },
         "HostConfig": { "Init": true, "NetworkMode": "none", "CapDrop": ["ALL"] },
     });
-    let name = format!("{NAME}-{now}");
+    let name = format!("{NAME}-{}", clock::wall().0);
     engine.ensure_empty_image().await?;
     engine.create(&name, &request).await?;
     let result = engine.start(&name).await;

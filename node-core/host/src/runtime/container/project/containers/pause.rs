@@ -19,6 +19,7 @@ pub(super) struct Pause {
     ended: Vec<String>,
     since: Wall,
     _gate: OwnedRwLockWriteGuard<()>,
+    _no_repair: Option<proxies::PausePermit>,
 }
 
 impl ProjectContainers {
@@ -32,9 +33,16 @@ impl ProjectContainers {
             return Err(writer.text.clone());
         }
 
+        let is_routed = self.record().project().is_some_and(proxies::has_routes);
+        let no_repair = if is_routed { proxies::permit_pause().await } else { None };
         let gate = std::sync::Arc::clone(&self.gate).write_owned().await;
-        let mut pause =
-            Pause { paused: Vec::new(), ended: Vec::new(), since: clock::wall(), _gate: gate };
+        let mut pause = Pause {
+            paused: Vec::new(),
+            ended: Vec::new(),
+            since: clock::wall(),
+            _gate: gate,
+            _no_repair: no_repair,
+        };
         let mut services = self.record().services.clone();
         services.retain(|_, service| !service.data_paths.is_subset(idle));
 
