@@ -19,7 +19,9 @@ use super::retries::FailedStart;
 use crate::{
     outbox::{Effect, HandOffStep, HostReport, InternalEvent, Outbox},
     records::{NodeRecord, NodeRecordKey},
-    supervision::{HostedAgent, LocalView, MigrationStage, Supervision, desired_state},
+    supervision::{
+        HostedAgent, LocalView, MigrationStage, Supervision, desired_state, needs_restart,
+    },
 };
 
 impl Supervision {
@@ -239,8 +241,13 @@ impl Supervision {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        let Some(epoch) = self.hosted.get(name).map(|hosted| hosted.status.epoch) else { return };
-        if self.holder(name, view).is_some_and(|(node, _)| node == self.me) {
+        let Some(hosted) = self.hosted.get(name) else { return };
+        let epoch = hosted.status.epoch;
+        // A replacement that restarts for an update is not lost.
+        let is_outdated = desired_state(view.gossip, name)
+            .is_some_and(|desired| needs_restart(&hosted.spec, &desired.instance_spec()));
+
+        if !is_outdated && self.holder(name, view).is_some_and(|(node, _)| node == self.me) {
             out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Fails));
         } else {
             self.stop(now, name, None, out);
