@@ -29,7 +29,7 @@ pub use images::{ImageCheck, ImageFinding, ImagePresence, ImageReport};
 pub use invite::{InviteId, InviteKey, InviteRecord};
 pub use item::{
     AgentAssignment, ForwardingRecord, GroupMembership, NodeRecord, NodeRecordKey, RecordKind,
-    RecordVersion, Scheduling, SharedKey, SharedValue, StartFailure,
+    RecordVersion, Scheduling, SharedKey, SharedValue, StartFailure, StoppedServices,
 };
 pub use migration::{
     DrainProgress, Freeze, MigrationFailure, MigrationStatus, PlannedMove, RebalancePlan, Snapshot,

@@ -82,6 +82,7 @@ mod shared_networks;
 mod stack_lease;
 mod start_failure;
 mod steward;
+mod stopped_services;
 mod takeover;
 mod tcp_ports;
 #[cfg(test)]
@@ -112,6 +113,7 @@ pub(crate) use requirements::unmet_of;
 pub(crate) use stack_lease::{holder_loss, lease_hold};
 pub use start_failure::exclusions_of;
 pub use steward::{NodeRating, PendingAssignments, TargetChoice};
+pub(crate) use stopped_services::stopped_services;
 pub(crate) use tcp_ports::{is_first_on_computer, moves_by_hand_off};
 pub use update::{TRIAL_TIME, needs_restart};
 pub(crate) use update::{Update, is_data_final};

@@ -32,6 +32,9 @@ pub trait NodeApi: fmt::Debug + Send + Sync + 'static {
     /// remedy.
     fn secrets(&self, names: Vec<SecretName>) -> BoxFuture<'_, Result<AgentSecrets, String>>;
 
+    /// Returns the services of a stack that a person has stopped, on any node.
+    fn stopped_services(&self, stack: Name) -> BoxFuture<'_, Vec<String>>;
+
     /// Returns the newest snapshot of an agent's data on a reachable member, with its sources.
     fn newest_data(&self, agent: Name) -> BoxFuture<'_, Option<DataStart>>;
 

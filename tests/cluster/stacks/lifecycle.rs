@@ -160,6 +160,22 @@ fn stop_by_hand_is_respected_and_reported(engine: EngineKind) {
     await_phases(&desk, ServicePhase::Stopped);
     desk.node.cli_ok(&["restart", "wiki"]);
     assert!(desk.site(8080).rows().contains(&row));
+
+    // Only a stop through Covey outlasts the containers, and a restart of the node.
+    desk.node.cli_ok(&["stop", "wiki", "--service", "clock"]);
+    desk.node.await_no_problem(ProblemKind::AgentUnhealthy);
+    desk.engine.run(&["stop", "web"]);
+    desk.node.await_problem(ProblemKind::AgentUnhealthy);
+    for command in ["stop", "start"] {
+        desk.node.cli_ok(&[command, "wiki"]);
+    }
+    desk.node.await_running_on("wiki", &desk.node);
+    desk.node.kill();
+    desk.node.start();
+    desk.node.await_running_on("wiki", &desk.node);
+    assert!(is_running(&desk, "web") && !is_running(&desk, "clock"));
+    desk.node.cli_ok(&["start", "wiki", "--service", "clock"]);
+    await_phases(&desk, ServicePhase::Running);
 }
 
 fn household_with_stack(engine: EngineKind) -> Option<(Household, Computer)> {

@@ -29,7 +29,7 @@ pub(super) async fn act(
             ServiceAction::Restart => format!("restarted {service} in {name}"),
             ServiceAction::Stop => format!(
                 "stopped {service} in {name}, until `covey start {name} --service {service}` or \
-                 the next start of the whole stack"
+                 a restart of the whole stack"
             ),
         });
     }

@@ -248,9 +248,10 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         // The executor writes the outcome, and checks the rights of the signer of an order.
         SharedKey::Replacement(_) => Role::Worker,
         // The host of an instance judges its trial, and whether it runs well.
-        SharedKey::UpdatePass(_) | SharedKey::UpdateFailure(_) | SharedKey::ProvenHost(_) => {
-            Role::Worker
-        }
+        SharedKey::UpdatePass(_)
+        | SharedKey::UpdateFailure(_)
+        | SharedKey::ProvenHost(_)
+        | SharedKey::StoppedServices(_) => Role::Worker,
         SharedKey::NodeName(subject)
         | SharedKey::LanAddresses(subject)
         | SharedKey::Portable(subject)

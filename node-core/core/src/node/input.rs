@@ -1,6 +1,6 @@
 //! Inputs of a node.
 
-use std::{net::IpAddr, sync::Arc};
+use std::{collections::BTreeSet, net::IpAddr, sync::Arc};
 
 use covey_state::{
     cluster_state::{LeaseUpdate, NameCommandError, Voters},
@@ -189,4 +189,6 @@ pub enum Input {
     Images { name: Name, finding: ImageFinding },
     /// Health of the services of a project on this node; reported with every sample.
     ProjectHealth { name: Name, epoch: Epoch, health: ProjectHealth },
+    /// Services of a project on this node that a person has stopped; reported with every sample.
+    StoppedServices { name: Name, epoch: Epoch, services: BTreeSet<String> },
 }

@@ -265,6 +265,10 @@ impl Node {
             Input::ProjectHealth { name, epoch, health } => {
                 self.supervision.on_project_health(now, &name, epoch, health, &mut self.out);
             }
+            Input::StoppedServices { name, epoch, services } => {
+                let (gossip, out) = (&self.gossip, &mut self.out);
+                self.supervision.on_stopped_services(&name, epoch, services, gossip, out);
+            }
             Input::Listening { addresses } => {
                 self.addresses = addresses;
                 self.update_pairing(now);

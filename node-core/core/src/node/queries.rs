@@ -33,8 +33,8 @@ use crate::{
     registry::{NamespaceView, Registry},
     supervision::{
         DecisionInputs, DesiredState, FailoverTarget, Lineage, LocalView, NodeRating,
-        desired_state, freeze_of, intent_of, placement::PlacementCandidate, stored_agent,
-        summary_of,
+        desired_state, freeze_of, intent_of, placement::PlacementCandidate, stopped_services,
+        stored_agent, summary_of,
     },
 };
 
@@ -379,12 +379,14 @@ impl Node {
         let failed_at = failure.as_ref().map(|(at, _)| *at);
         let failed_exit = failure.as_ref().map(|(_, exit)| exit);
         let (health, health_note) = self.health(desired, inputs, &waiting_reasons, failed_exit);
+        let is_remote = holder.is_some_and(|(node, _)| node != self.me);
         AgentView {
             id: name.clone(),
             kind: spec.kind(),
             traffic: None,
             runtime: without_contents(&spec.runtime),
             ports: spec.ports.clone(),
+            remote_ports: if is_remote { spec.privileged_ports() } else { Vec::new() },
             capabilities: spec.capabilities.clone(),
             restart: spec.restart,
             stop_ms: spec.stop_grace().saturating_millis(),
@@ -455,6 +457,12 @@ impl Node {
     #[must_use]
     pub fn newest_data(&self, name: &Name) -> Option<DataStart> {
         Lineage::of(name, self.local_view()).start()
+    }
+
+    /// Returns the services of a stack that a person has stopped.
+    #[must_use]
+    pub fn stopped_services(&self, name: &Name) -> Vec<String> {
+        stopped_services(&self.gossip, name).into_iter().collect()
     }
 
     /// Returns the revision of the catalog that the host reported last for an agent.

@@ -1,6 +1,6 @@
 //! Keys and values of replicated data.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use covey_types::{
     agent::{AgentSpec, AgentStatus, DataSetId, Intent, UnmetRequirements},
@@ -247,6 +247,8 @@ pub enum SharedKey {
     Replacement(Name),
     /// Latest edit of an agent's specification by a node.
     Edit(Name, NodeId),
+    /// Services of a stack that a person has stopped.
+    StoppedServices(Name),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -258,6 +260,14 @@ pub struct AgentAssignment {
     pub node: NodeId,
     /// [`Intent::generation`](covey_types::agent::Intent::generation) of the placement.
     pub generation: u64,
+}
+
+/// Services that stay off at the next start of their stack.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct StoppedServices {
+    /// Generation of the latest restart by a person. The next such restart starts all services.
+    pub restart: u64,
+    pub services: BTreeSet<String>,
 }
 
 /// Scheduling setting of a node, set by an operator.
@@ -355,6 +365,8 @@ pub enum SharedValue {
     Replacement(Arc<ReplacementRecord>),
     /// Stamps of the edits of a specification that the signer knew at its own edit.
     Edit(Arc<Vec<Stamp>>),
+    /// Services of a stack that a person has stopped.
+    StoppedServices(Arc<StoppedServices>),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),

@@ -100,6 +100,7 @@ impl Supervision {
         }
         if let Some(previous) = &previous {
             spec.inherit_data_folder(&previous.spec);
+            local_files::inherit_new_home(&mut spec, &previous.spec, view);
         }
         let pin = self.pin_to_files(actor, &spec, pin, previous.as_ref(), view)?;
         choose_numbers(&mut spec, previous.as_ref().map(|previous| &*previous.spec), gossip)?;
@@ -298,6 +299,7 @@ impl Supervision {
         delete_replica_intents(&target.replicas_with_intent, out);
         remove_assignments(&target.spec, view.gossip, out);
         delete_existing(target.spec.instances().map(SharedKey::ProvenHost), view.gossip, out);
+        delete_existing(target.spec.instances().map(SharedKey::StoppedServices), view.gossip, out);
         versions::delete_versions(&name, view.gossip, out);
         if target.spec.data.is_some() {
             out.write_shared(

@@ -1,6 +1,6 @@
 //! Stacks, whose containers outlive their instances, and their single services.
 
-use std::{io, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, io, sync::Arc, time::Duration};
 
 use covey_core::supervision::StackLeases;
 use covey_types::{
@@ -68,6 +68,16 @@ impl Host {
             return Err(if is_stack { not_running() } else { NO_SERVICES.to_owned() });
         };
         containers.act(service, action).await
+    }
+
+    /// Returns the services that a person has stopped, for each instance that has its containers.
+    #[must_use]
+    pub fn stopped_services(&self) -> Vec<(Name, Epoch, BTreeSet<String>)> {
+        let agents = self.table.all();
+        let instances = agents.iter().map(|agent| &agent.instance);
+        instances
+            .filter_map(|it| Some((it.name.clone(), it.epoch, it.project()?.stopped_services())))
+            .collect()
     }
 
     /// Waits until the containers of a stopped agent are removed, so that Compose can't start them.

@@ -85,7 +85,7 @@ pub(crate) enum Halt {
     StoppedByHand,
     /// The container was removed through its engine.
     Removed,
-    /// An update is replacing the container.
+    /// An update or a restart is in progress. The next instance replaces the container.
     Outdated,
 }
 

@@ -47,6 +47,9 @@ pub(crate) trait ContainerGroup: Debug + Send + Sync {
         output: mpsc::Sender<ExecOutput>,
     ) -> Result<PreparedExec, String>;
 
+    /// Returns the services that a person has stopped through Covey.
+    fn stopped_services(&self) -> BTreeSet<String>;
+
     /// Returns the health of all services together.
     fn health(&self) -> ProjectHealth;
 

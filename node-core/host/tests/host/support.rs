@@ -177,6 +177,10 @@ impl NodeApi for Echo {
         Box::pin(async move { result })
     }
 
+    fn stopped_services(&self, _: Name) -> BoxFuture<'_, Vec<String>> {
+        Box::pin(async { Vec::new() })
+    }
+
     fn newest_data(&self, _: Name) -> BoxFuture<'_, Option<DataStart>> {
         Box::pin(async { None })
     }

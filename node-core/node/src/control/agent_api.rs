@@ -53,6 +53,14 @@ impl NodeApi for AgentApi {
         Box::pin(self.open_secrets(names))
     }
 
+    fn stopped_services(&self, stack: Name) -> BoxFuture<'_, Vec<String>> {
+        Box::pin(async move {
+            let Some(user) = self.user.get() else { return Vec::new() };
+            let query = move |node: &Node| node.stopped_services(&stack);
+            user.messages().request_queue().read(query).await.unwrap_or_default()
+        })
+    }
+
     fn newest_data(&self, agent: Name) -> BoxFuture<'_, Option<DataStart>> {
         Box::pin(async move {
             let requests = self.user.get()?.messages().request_queue();

@@ -433,6 +433,9 @@ impl Driver {
         for (name, epoch, health) in self.parts.host.project_health() {
             self.handle(Input::ProjectHealth { name, epoch, health }).await;
         }
+        for (name, epoch, services) in self.parts.host.stopped_services() {
+            self.handle(Input::StoppedServices { name, epoch, services }).await;
+        }
         self.report_networks().await;
         if let Some((load, sensors)) = self.parts.monitor.load() {
             self.handle(Input::Sensors(sensors)).await;

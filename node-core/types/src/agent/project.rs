@@ -62,8 +62,7 @@ use crate::{
 /// - `limits.memory_mib` and `limits.cpu_percent` apply to each service without a limit of its own.
 ///   `limits.start_ms` and `limits.stop_ms` bound the start and the stop of the whole project.
 /// - A service that exits restarts alone, after `restart.backoff_ms` and then after growing delays.
-///   The project fails once a service has kept exiting for `limits.start_ms`; a run of
-///   `restart.window_ms` ends that count.
+///   A run of `restart.window_ms` resets the delay.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct Project {
     /// Services by name: letters, digits, `.`, `_` and `-`.

@@ -95,8 +95,9 @@ impl Supervision {
         if changes_intent || !is_unchanged {
             remove_assignments(&previous.spec, gossip, out);
             let is_dropped = |instance: &Name| spec.instances().all(|kept| kept != *instance);
-            let dropped = previous.spec.instances().filter(is_dropped);
-            delete_existing(dropped.map(SharedKey::ProvenHost), gossip, out);
+            for key in [SharedKey::ProvenHost, SharedKey::StoppedServices] {
+                delete_existing(previous.spec.instances().filter(is_dropped).map(key), gossip, out);
+            }
         }
         if !is_unchanged {
             versions::record_edit(&name, actor, view, out);
@@ -199,13 +200,14 @@ pub(super) fn check_continuity(
         return Ok(());
     }
 
-    super::local_files::check_at_home(spec, &previous.spec, view)?;
+    let base = super::local_files::with_new_home(spec, &previous.spec, view)?;
+    super::local_files::check_at_home(spec, &base, view)?;
 
     // Concurrent edits can leave data under the name of an instance that no longer exists.
     let has_stranded_data = spec.instances().next().is_some_and(|first| {
         Lineage::of(&first, view).earlier().any(|tip| tip.version.set == previous.intent.data_set)
     });
-    match spec.check_continuity(&previous.spec) {
+    match spec.check_continuity(&base) {
         Err(ContinuityError::Replicas { .. }) if has_stranded_data => Ok(()),
         Err(ContinuityError::Volume { .. } | ContinuityError::Path { .. })
             if restores_data && spec.data.is_some() =>

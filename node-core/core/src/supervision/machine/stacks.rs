@@ -5,14 +5,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use covey_types::{
     agent::{AgentPhase, LeaseTimes, StackLease},
     event::PlacementReason,
-    ids::Name,
+    ids::{Epoch, Name},
 };
 
 use super::instances::publish_status;
 use crate::{
+    gossip::GossipState,
     outbox::Outbox,
     supervision::{
         HostedAgent, Lineage, LocalView, MigrationStage, Supervision, TargetChoice, desired_state,
+        stopped_services,
     },
 };
 
@@ -81,6 +83,20 @@ impl Supervision {
     /// Returns the stacks that keep running after the graceful leave that is in progress.
     pub(crate) fn kept_stacks(&self) -> &BTreeSet<Name> {
         &self.stacks.kept
+    }
+
+    /// Handles the host's list of the services that a person has stopped.
+    pub(crate) fn on_stopped_services(
+        &self,
+        name: &Name,
+        epoch: Epoch,
+        services: BTreeSet<String>,
+        gossip: &GossipState,
+        out: &mut Outbox,
+    ) {
+        if let Some(hosted) = self.hosted.get(name).filter(|it| it.status.epoch == epoch) {
+            stopped_services::record(hosted, services, gossip, out);
+        }
     }
 
     /// Returns the instructions for the watchdog.

@@ -98,7 +98,8 @@ async fn run(
     let engine = Engine::find().await?;
     let containers = &Arc::new(ProjectContainers::new(programs, engine, context, project));
     let workload = Workload::Containers(Arc::<ProjectContainers>::clone(containers));
-    if programs.stacks.get(&context.spec.name).is_some() {
+    let is_attached = programs.stacks.get(&context.spec.name).is_some();
+    if is_attached {
         context.instance.set_workload(Some(workload.clone()));
     }
 
@@ -117,6 +118,9 @@ async fn run(
             return Err(error);
         }
     };
+    if !is_attached {
+        start::keep_stopped(programs, project, containers).await;
+    }
     context.instance.set_ports(ports.clone());
     context.instance.set_project(Arc::<ProjectContainers>::clone(containers));
     context.attach(workload);

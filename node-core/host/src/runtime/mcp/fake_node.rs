@@ -52,6 +52,10 @@ impl NodeApi for FakeNode {
         Box::pin(ready(Ok(secrets)))
     }
 
+    fn stopped_services(&self, _: Name) -> BoxFuture<'_, Vec<String>> {
+        Box::pin(async { Vec::new() })
+    }
+
     fn newest_data(&self, _: Name) -> BoxFuture<'_, Option<DataStart>> {
         Box::pin(pending())
     }

@@ -44,7 +44,7 @@ pub enum ServicePhase {
 pub enum ServiceAction {
     /// Starts the service, unless it runs.
     Start,
-    /// Stops the service until it is started or changed, or the whole stack starts again.
+    /// Stops the service until it is started or changed, or a person restarts the stack.
     Stop,
     /// Stops the service if it runs, and starts it.
     Restart,

@@ -20,7 +20,9 @@ pub(crate) fn can_attach(record: &StackRecord, spec: &AgentSpec) -> bool {
     let (Some(old), Runtime::Project(new)) = (record.project(), &spec.runtime) else {
         return false;
     };
-    spec.outlives_node() && record.spec.data == spec.data && old.data_roots() == new.data_roots()
+    spec.outlives_node()
+        && record.spec.data == spec.data
+        && (old.home, old.data_roots()) == (new.home, new.data_roots())
 }
 
 /// Returns the services whose containers have the settings of `spec`. `project` is its project,
@@ -43,7 +45,8 @@ pub(super) async fn unchanged(
         let has_image = old.runtime.images() == new.runtime.images()
             || is_image(engine, service, &entry.image).await?;
         let container = engine.find_container(&entry.id).await?;
-        if has_image && container.is_none_or(|it| it.started_ns().is_some()) {
+        let is_due = entry.halt.is_none() && container.is_some_and(|it| it.started_ns().is_none());
+        if has_image && !is_due {
             names.insert(name.clone());
         }
     }

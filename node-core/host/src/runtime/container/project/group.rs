@@ -13,7 +13,10 @@ use futures::future::BoxFuture;
 use tokio::sync::mpsc;
 
 use super::ProjectContainers;
-use crate::runtime::workload::{ContainerGroup, PreparedExec};
+use crate::runtime::{
+    stack_table::Halt,
+    workload::{ContainerGroup, PreparedExec},
+};
 
 impl ContainerGroup for ProjectContainers {
     fn data_paths(&self) -> BTreeSet<String> {
@@ -46,12 +49,18 @@ impl ContainerGroup for ProjectContainers {
         let service = match (&command.service, services.as_slice()) {
             (Some(service), _) if services.contains(service) => service,
             (None, [only_service]) => only_service,
-            _ => return Err(format!("choose one of the services {}", services.join(", "))),
+            _ => return Err(format!("choose a service with --service: {}", services.join(", "))),
         };
 
         let container = self.container(service);
         let gate = Arc::clone(&self.gate);
         Ok(Box::pin(async move { container.exec(&gate, &command, input, &output).await }))
+    }
+
+    fn stopped_services(&self) -> BTreeSet<String> {
+        let record = self.record();
+        let stopped = record.services.iter().filter(|(_, it)| it.halt == Some(Halt::Stopped));
+        stopped.map(|(name, _)| name.clone()).collect()
     }
 
     fn health(&self) -> ProjectHealth {

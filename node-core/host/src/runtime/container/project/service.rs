@@ -1,5 +1,6 @@
 //! Supervision of one service of a project: its start, its readiness, and its restarts.
 
+mod failed_up;
 mod halts;
 
 use std::{future::pending, time::Duration};
@@ -74,8 +75,10 @@ impl<'a> RunningService<'a> {
             cursor = OutputCursor::load(stacks.cursor_file(&project.context.spec.name, name)).await;
         }
 
-        let is_due = !project.kept.contains(name);
-        if !is_due && let Ok(Some(found)) = container.engine.find_container(&container.name).await {
+        let is_kept = project.kept.contains(name);
+        let halt = project.containers.record().services.get(name).and_then(|entry| entry.halt);
+        let is_due = !is_kept && halt.is_none();
+        if is_kept && let Ok(Some(found)) = container.engine.find_container(&container.name).await {
             log =
                 log.masking(&[project.context.secrets, &found.secrets(&service.secrets)].concat());
             let has_started = project.containers.record().has_started;
@@ -94,7 +97,7 @@ impl<'a> RunningService<'a> {
     /// # Errors
     ///
     /// Returns the exit reason of the project if the service has failed for good: it cannot start,
-    /// it has failed and may not restart, or it has kept exiting for as long as the start timeout.
+    /// or it has failed and cannot restart alone.
     pub(super) async fn run(&mut self) -> Result<(), ExitReason> {
         let mut commands = self.containers().commands(self.name);
         loop {
@@ -118,7 +121,7 @@ impl<'a> RunningService<'a> {
 
         let mut crash_loop: Option<CrashLoop> = None;
         loop {
-            self.wait_while_halted().await;
+            self.wait_while_halted().await?;
             let start = Instant::now();
             let reason = self.run_once().await.map_err(|error| start_error(self.name, error))?;
             self.log.write(LogStream::Host, reason.to_string());
@@ -143,10 +146,7 @@ impl<'a> RunningService<'a> {
             // A restart gives a container new network interfaces, which other services would lack.
             let mut services = self.project.project.services.values();
             let shares_network = services.any(|other| other.network.owner() == Some(self.name));
-            if self.service.restart == RestartPolicy::Temporary
-                || shares_network
-                || since.elapsed() > Duration::from_millis(spec.limits.start_ms)
-            {
+            if self.service.restart == RestartPolicy::Temporary || shares_network {
                 return Err(reason);
             }
             let restart = Instant::now() + delay;
@@ -176,7 +176,7 @@ impl<'a> RunningService<'a> {
         let InstanceContainer { engine, name, .. } = &self.container;
         volumes::check_writers(engine, self.project.context.spec, self.project.programs.node)
             .await?;
-        if self.output.is_some() || self.project.kept.contains(self.name) {
+        if self.output.is_some() || !self.is_due {
             // A disk may have gone since the container was created.
             let RunningProject { programs, context, project, .. } = *self.project;
             volumes::check_computer(engine, project, programs.node).await?;

@@ -145,6 +145,24 @@ pub(super) async fn create(
     Ok(ports)
 }
 
+/// Keeps the services off that a person has stopped, except those that a starting service needs.
+pub(super) async fn keep_stopped(
+    programs: &Programs,
+    project: &Project,
+    containers: &ProjectContainers,
+) {
+    let stack = containers.record().spec.name.clone();
+    let mut stopped = programs.agent_api.stopped_services(stack).await;
+
+    for name in project.stages().concat().into_iter().rev() {
+        let service = project.services.get(name).filter(|_| stopped.iter().all(|it| it != name));
+        for (needed, _) in service.into_iter().flat_map(ProjectService::prerequisites) {
+            stopped.retain(|it| it != needed);
+        }
+    }
+    containers.set_halt(|name| stopped.iter().any(|it| it == name), Some(Halt::Stopped)).await;
+}
+
 async fn create_container(
     programs: &Programs,
     engine: &Engine,

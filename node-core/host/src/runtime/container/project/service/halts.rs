@@ -27,7 +27,9 @@ impl RunningService<'_> {
 
         let InstanceContainer { engine, name: id, .. } = self.container.clone();
         if action != ServiceAction::Start {
-            self.set_halt(Some(Halt::Stopped)).await;
+            // A node that ends in the middle of a restart must not leave the service off.
+            let halt = if action == ServiceAction::Stop { Halt::Stopped } else { Halt::Outdated };
+            self.set_halt(Some(halt)).await;
             let _no_snapshot = self.containers().gate.read().await;
             let _not_paused = engine.resume(&id).await;
             self.container.stop(self.service.stop_grace()).await;
@@ -72,7 +74,8 @@ impl RunningService<'_> {
     }
 
     /// Waits while the service is halted, until its container is started through the engine.
-    pub(super) async fn wait_while_halted(&mut self) {
+    /// The error is the exit reason of the project.
+    pub(super) async fn wait_while_halted(&mut self) -> Result<(), ExitReason> {
         while let Some(halt) = self.halt() {
             self.show(halt);
             sleep(POLL_INTERVAL).await;
@@ -84,10 +87,14 @@ impl RunningService<'_> {
                     self.set_halt(None).await;
                 }
                 Ok(None) if halt == Halt::StoppedByHand => self.set_halt(Some(Halt::Removed)).await,
-                Ok(None) => self.follow_copy().await,
+                Ok(None) => {
+                    self.undo_failed_up().await?;
+                    self.follow_copy().await;
+                }
                 Ok(Some(_)) | Err(_) => {}
             }
         }
+        Ok(())
     }
 
     /// Takes over a copy of the removed container, such as Watchtower and Portainer create. It has

@@ -1,0 +1,52 @@
+//! Services that a person has stopped, for the next start of their stack on any node.
+//!
+//! The host writes what it observes, so a start through the engine also ends such a stop.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use covey_types::{
+    agent::{AgentPhase, Intent},
+    ids::Name,
+};
+
+use crate::{
+    gossip::GossipState,
+    outbox::Outbox,
+    records::{SharedKey, SharedValue, StoppedServices},
+    supervision::{HostedAgent, desired_state},
+};
+
+/// Returns the services that were stopped since a person last restarted their stack.
+pub(crate) fn stopped_services(gossip: &GossipState, name: &Name) -> BTreeSet<String> {
+    let value = gossip.shared().get(&SharedKey::StoppedServices(name.clone()));
+    if let Some(SharedValue::StoppedServices(stopped)) = value
+        && desired_state(gossip, name).is_some_and(|it| last_restart(it.intent) == stopped.restart)
+    {
+        return stopped.services.clone();
+    }
+    BTreeSet::new()
+}
+
+/// Publishes the stopped services of an instance, unless that instance is about to be replaced.
+pub(super) fn record(
+    hosted: &HostedAgent,
+    services: BTreeSet<String>,
+    gossip: &GossipState,
+    out: &mut Outbox,
+) {
+    let name = &hosted.spec.name;
+    let Some(desired) = desired_state(gossip, name) else { return };
+    let restart = last_restart(desired.intent);
+    let is_current = hosted.status.generation >= restart
+        && (hosted.status.phase != AgentPhase::Stopping || hosted.restart_reason.is_none());
+
+    if is_current && services != stopped_services(gossip, name) {
+        let value = SharedValue::StoppedServices(Arc::new(StoppedServices { restart, services }));
+        out.write_shared(SharedKey::StoppedServices(name.clone()), value);
+    }
+}
+
+/// Returns the generation of the latest restart that was no move.
+fn last_restart(intent: Intent) -> u64 {
+    intent.generation.saturating_sub(intent.moves)
+}
