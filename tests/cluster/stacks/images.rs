@@ -55,6 +55,8 @@ fn bad_update_at_night_is_undone_with_its_data(engine: EngineKind) {
     home.registry.publish_version("web", Image::Busybox, "3", RUIN);
     clock.set(4, 4);
     site.await_page("/", "3");
+    desk.node.await_running("wiki");
+    clock.set(4, 5);
     until("the update can be undone", || images_of(&desk).undo.is_some());
     assert_eq!(site.rows(), [0].into());
     clock.set(5, 3);

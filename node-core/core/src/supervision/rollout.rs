@@ -1,9 +1,9 @@
 //! Decisions of this node about its instances during an update.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use covey_types::{
-    agent::{AgentExit, AgentPhase, AgentSpec},
+    agent::{AgentExit, AgentPhase, AgentSpec, ServiceStatus, image::UpdateMode},
     hlc::Stamp,
     ids::Name,
     time::Instant,
@@ -17,6 +17,10 @@ use crate::supervision::{
     start_failure::start_failure,
     update::{FailedTrial, may_share_node},
 };
+
+/// Shortest trial of a newer image that nobody watches. A service that crashes within a minute of
+/// each start does so three times in it, and thus counts as crashing.
+const UNATTENDED_TRIAL_TIME: Duration = Duration::from_mins(3);
 
 /// Step of this node in the update of an instance.
 #[derive(Clone, Debug)]
@@ -47,15 +51,19 @@ impl DecisionInputs<'_> {
         let update =
             self.trial_of(desired).filter(|_| !needs_restart(&hosted.spec, desired.spec))?;
         let exit = hosted.status.last_exit.as_ref();
+        // A backup script that stops a service only delays the verdict.
+        let fault = hosted.status.service_fault.as_deref();
+        let fault = fault.filter(|text| !text.contains(ServiceStatus::BY_HAND));
+
         let step = match hosted.status.phase {
             AgentPhase::Starting | AgentPhase::Running | AgentPhase::Migrating
-                if hosted.status.service_fault.is_some() =>
+                if fault.is_some() =>
             {
-                let reason = hosted.status.service_fault.as_deref().unwrap_or_default();
-                UpdateStep::Fail(update.verdict(&desired.name, reason))
+                UpdateStep::Fail(update.verdict(&desired.name, fault.unwrap_or_default()))
             }
             AgentPhase::Running | AgentPhase::Migrating
-                if hosted.running_since.is_some_and(|since| self.has_run_long_enough(since)) =>
+                if hosted.running_since.is_some_and(|since| self.has_run_long_enough(since))
+                    && !self.awaits_late_crash(hosted, &update) =>
             {
                 UpdateStep::Pass(update.id)
             }
@@ -160,6 +168,15 @@ impl DecisionInputs<'_> {
 
     fn has_run_long_enough(&self, since: Instant) -> bool {
         self.view.now.at.since(since) >= TRIAL_TIME
+    }
+
+    /// Returns `true` during the longer trial of a newer image, in a stack with automatic updates.
+    fn awaits_late_crash(&self, hosted: &HostedAgent, update: &Update<'_>) -> bool {
+        let (spec, since, now) = (update.spec, hosted.status.since, self.view.now.wall);
+        spec.update_mode() == UpdateMode::Automatic
+            && update.fallback().is_some_and(|old| spec.runtime.has_newer_image(&old.spec.runtime))
+            && since <= now
+            && now.since(since) < UNATTENDED_TRIAL_TIME
     }
 
     /// Returns `true` if a replica with a lower number has not passed its trial (S12). A replica

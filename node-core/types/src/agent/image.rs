@@ -103,6 +103,19 @@ impl Runtime {
         services.map(|(name, service)| (name.clone(), service.pinned_image())).collect()
     }
 
+    /// Returns `true` if a service has followed its tag since `old`, other than by a rollback.
+    #[must_use]
+    pub fn has_newer_image(&self, old: &Self) -> bool {
+        let Self::Project(project) = self else { return false };
+        old.images().iter().any(|(name, old)| {
+            project.services.get(name).is_some_and(|service| {
+                service.image == old.name
+                    && service.pinned_image().hash() != old.hash()
+                    && service.skipped_image.as_deref() != old.hash()
+            })
+        })
+    }
+
     /// Returns `true` if `secret` is the login for the registry of an image.
     #[must_use]
     pub fn pulls_with(&self, secret: &SecretName) -> bool {

@@ -69,6 +69,7 @@ impl Node {
                 // An image without a pin has no way back.
                 && spec.runtime.images().values().all(|image| image.hash().is_some())
                 && spec.update_obstacles().is_empty()
+                && self.stopped_among(spec, &services).is_none()
                 && self.updater(spec) == Some(self.me)
                 && spec.instances().all(|name| has_health(name, AgentHealth::Healthy))
             {
@@ -123,6 +124,15 @@ impl Node {
         if mode == UpdateMode::Off || services.is_empty() {
             return None;
         }
+        if mode == UpdateMode::Automatic
+            && let Some(service) = self.stopped_among(spec, &services)
+        {
+            let text = format!("Automatic updates of {name} are paused");
+            return Some(notice(ProblemKind::UpdatesPaused, text).detail(format!(
+                "The update would start {service}, which you stopped. Start it, or update by hand."
+            )));
+        }
+
         let services = Vec::from_iter(services.iter().map(String::as_str));
         let detail =
             format!("There is a newer image for {}.", list_or_count(&services, "services"));
@@ -130,6 +140,12 @@ impl Node {
             notice(ProblemKind::UpdateAvailable, format!("Update available for {name}"))
                 .detail(detail),
         )
+    }
+
+    /// Returns one of `services` that a person has stopped.
+    fn stopped_among(&self, spec: &AgentSpec, services: &[String]) -> Option<String> {
+        let mut stopped = spec.instances().flat_map(|name| self.stopped_services(&name));
+        stopped.find(|service| services.contains(service))
     }
 
     fn outdated_services(&self, spec: &AgentSpec) -> Vec<String> {

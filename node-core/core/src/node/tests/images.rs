@@ -2,7 +2,7 @@
 
 use covey_types::{
     agent::{
-        AgentSpec, ExitReason, Project, ProjectHealth, ProjectService, Runtime,
+        AgentSpec, ExitReason, Project, ProjectHealth, ProjectService, Runtime, ServiceStatus,
         image::{UpdateMode, UpdatePolicy},
     },
     ids::Name,
@@ -72,7 +72,50 @@ fn undone_image_is_skipped_until_a_person_installs_it() {
     assert!(undo(&node).is_none() && node.node.automatic_updates().is_empty());
 
     install(&mut node, 'b', ProjectHealth::Ready);
+    node.run_for_ms(180_000);
     assert_eq!(undo(&node).map(|undo| undo.version), Some(4));
+}
+
+#[test]
+fn image_that_crashes_after_minutes_is_undone_at_night() {
+    let mut node = running(project('a'));
+    choose_automatic(&mut node, &[]);
+    install(&mut node, 'b', ProjectHealth::Ready);
+    node.run_for_ms(120_000);
+
+    report_start(&mut node, ProjectHealth::Failing("it crashes".to_owned()));
+
+    assert_eq!(offer(&mut node, 'b'), ImageState::Skipped);
+}
+
+#[test]
+fn backup_script_does_not_fail_an_update() {
+    let mut node = running(project('a'));
+    choose_automatic(&mut node, &[]);
+
+    install(&mut node, 'b', ProjectHealth::Failing(ServiceStatus::BY_HAND.to_owned()));
+    report_start(&mut node, ProjectHealth::Ready);
+    node.run_for_ms(180_000);
+
+    assert!(node.node.images(&shop()).unwrap().undo.is_some());
+}
+
+#[test]
+fn stopped_service_pauses_updates_until_its_stack_is_restarted() {
+    let mut node = running(project('a'));
+    choose_automatic(&mut node, &[]);
+    offer(&mut node, 'b');
+    let (_, epoch) = node.latest_instance("shop");
+    let report =
+        || Input::StoppedServices { name: shop(), epoch, services: ["web".to_owned()].into() };
+
+    node.input(report());
+    assert!(has_problem(&node, ProblemKind::UpdatesPaused));
+    assert!(node.node.automatic_updates().is_empty());
+
+    node.command(Command::RestartAgent { name: shop() });
+    node.input(report());
+    assert!(node.node.stopped_services(&shop()).is_empty());
 }
 
 fn running(project: Project) -> TestNode {
