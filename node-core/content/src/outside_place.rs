@@ -15,6 +15,10 @@ use crate::{
 pub struct PathProbe {
     /// Path without symbolic links.
     pub path: PathBuf,
+    /// Symbolic links on the way there, each with the user that owns it.
+    pub links: Vec<(PathBuf, u32)>,
+    /// User that owns the entry; for a missing path, the nearest folder.
+    pub owner: u32,
     pub kind: PathKind,
     /// Size of the counted files, in bytes.
     pub size: u64,

@@ -81,6 +81,6 @@ pub use runtime::container::{
     compose::{ComposeEngine, ComposeProject, OldContainer},
     writers::{WriterScope, other_writer},
 };
-pub use runtime::folders::PlaceGrant;
+pub use runtime::folders::{GrantNeed, PlaceGrant};
 pub use sampler::{MachineMeasure, SampleError, Sampler};
 pub use sandbox::can_confine;

@@ -106,7 +106,7 @@ impl OutsideFiles {
         Ok(probe)
     }
 
-    /// Reads a small file.
+    /// Reads a small file. The path must be free of symbolic links.
     ///
     /// # Errors
     ///
@@ -126,7 +126,7 @@ impl OutsideFiles {
     ///
     /// # Errors
     ///
-    /// I/O errors, also if the file is a symbolic link. The file may be partly written.
+    /// I/O errors, also for a link anywhere in the path. The file may be partly written.
     pub fn write(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
         let (_, file) = self.call(OutsideRequest::OpenToWrite(path.into()))?;
         let mut file = file.ok_or(ErrorKind::NotFound)?;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use covey_types::{
-    agent::{DataTrial, FolderState, Version},
+    agent::{DataSetId, DataTrial, FolderState, Version},
     alert::Subject,
     ids::{Name, NodeId},
 };
@@ -13,7 +13,9 @@ use crate::{
     node::Node,
     problems::{ProblemKind, ProblemView, Remedy},
     records::{ReplacementRecord, SharedKey},
-    supervision::{DataGate, Lineage, has_lapsed, is_data_final, name_of, replacement_of},
+    supervision::{
+        DataGate, Lineage, desired_state, has_lapsed, is_data_final, name_of, replacement_of,
+    },
 };
 
 /// Time after which a failure is only a notice, since its user may no longer want the operation.
@@ -53,6 +55,12 @@ impl Node {
     #[must_use]
     pub fn may_undo(&self, name: &Name, trial: &DataTrial) -> bool {
         !is_data_final(&self.gossip, name, trial.update)
+    }
+
+    /// Returns the data set of an agent, which tells it from a removed agent of the same name.
+    #[must_use]
+    pub fn data_set(&self, name: &Name) -> Option<DataSetId> {
+        Some(desired_state(&self.gossip, name)?.intent.data_set)
     }
 
     /// Returns the node that used the folder of an agent last, if it is present.

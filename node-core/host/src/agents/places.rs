@@ -7,11 +7,14 @@ use std::{collections::BTreeMap, io, path::Path, sync::Arc};
 use covey_content::{CopyProgress, PathProbe};
 use covey_types::{
     Name,
-    agent::{DataOperation, DataOutcome, Project},
+    agent::{DataOperation, DataOutcome, DataSetId, Project},
 };
 
 use super::Host;
-use crate::runtime::{container::places::volume_folders, folders::PlaceGrant};
+use crate::runtime::{
+    container::places::volume_folders,
+    folders::{GrantNeed, PlaceGrant},
+};
 
 impl Host {
     /// Lets the stack `name` keep the data mounts of `project` where they are: its bind mounts, and
@@ -27,6 +30,41 @@ impl Host {
         let volumes = volume_folders(project).await?;
         let (name, project) = (name.clone(), project.clone());
         self.inner.on_disk(move |folders| folders.grant(&name, &project, &volumes)).await
+    }
+
+    /// Returns the sources of `project` for which [`Self::grant`] would permit more than now.
+    ///
+    /// # Errors
+    ///
+    /// The disk of the node failed.
+    pub async fn grant_needs(
+        &self,
+        name: &Name,
+        project: &Project,
+    ) -> io::Result<BTreeMap<String, GrantNeed>> {
+        let volumes = volume_folders(project).await.unwrap_or_default();
+        let (name, project) = (name.clone(), project.clone());
+        self.inner.on_disk(move |folders| folders.grant_needs(&name, &project, &volumes)).await
+    }
+
+    /// Returns the agents with grants that no start has taken in.
+    pub async fn agents_with_offers(&self) -> Vec<Name> {
+        self.inner.on_disk(|folders| Ok(folders.agents_with_offers())).await.unwrap_or_default()
+    }
+
+    /// Limits the grants that no start has taken in to the data `set`, and to the use in `project`.
+    ///
+    /// # Errors
+    ///
+    /// The disk of the node failed.
+    pub async fn narrow_offers(
+        &self,
+        name: &Name,
+        set: DataSetId,
+        project: Project,
+    ) -> io::Result<()> {
+        let name = name.clone();
+        self.inner.on_disk(move |folders| folders.narrow_offers(&name, set, &project)).await
     }
 
     /// Checks that the bind mounts of `project` have the data of the stack, or get it at its start.
@@ -141,33 +179,32 @@ impl Host {
     ///
     /// # Errors
     ///
-    /// `NotFound` unless a regular file is at the path, and other I/O errors.
+    /// `NotFound` unless a regular file is at the path, `InvalidData` if a link leads out of a
+    /// writable place, and other I/O errors.
     pub async fn read_path(&self, path: &Path) -> io::Result<Vec<u8>> {
         let path = path.to_owned();
-        self.inner.on_disk(move |folders| folders.reach(|files| files.read(&path))).await
+        self.inner.on_disk(move |folders| folders.read_path(&path)).await
     }
 
-    /// Checks that no link in a writable place, which a snapshot or a container may have made,
-    /// leads `path` out of that place.
+    /// Checks that no link of a snapshot, a container or another user redirects a write to `path`,
+    /// which is a file of the stack in `folder`.
     ///
     /// # Errors
     ///
-    /// There is such a link, or the path cannot be read.
-    pub async fn check_links(&self, path: &Path) -> io::Result<()> {
-        let target = self.probe_path(path, 0).await?.path;
-        let mut others: Vec<PlaceGrant> = self.all_grants().into_values().flatten().collect();
-        others.retain(|grant| grant.is_writable() && !target.starts_with(&grant.path));
+    /// `InvalidData` if there is such a link, and other I/O errors.
+    pub async fn check_links(&self, folder: &Path, path: &Path) -> io::Result<()> {
+        let (folder, path) = (folder.to_owned(), path.to_owned());
+        self.inner.on_disk(move |folders| folders.writable_path(&folder, &path).map(drop)).await
+    }
 
-        for folder in path.ancestors().skip(1) {
-            let folder = self.probe_path(folder, 0).await?.path;
-            if others.iter().any(|grant| folder.starts_with(&grant.path)) {
-                return Err(io::Error::other(format!(
-                    "a link in the data of a stack leads to {}, and Covey doesn't follow it",
-                    target.display()
-                )));
-            }
-        }
-        Ok(())
+    /// Checks that Compose would mount the planned folders of `project`.
+    ///
+    /// # Errors
+    ///
+    /// A snapshot or a container has put a link in place of one.
+    pub async fn check_mount_links(&self, project: &Project) -> io::Result<()> {
+        let project = project.clone();
+        self.inner.on_disk(move |folders| folders.check_mount_links(&project)).await
     }
 
     /// Overwrites a file, which keeps its inode and its owner, or creates one.
@@ -175,10 +212,8 @@ impl Host {
     /// # Errors
     ///
     /// I/O errors, also for a symbolic link. The file may be partly written.
-    pub async fn write_path(&self, path: &Path, bytes: Vec<u8>) -> io::Result<()> {
-        self.check_links(path).await?;
-
-        let path = path.to_owned();
-        self.inner.on_disk(move |folders| folders.reach(|files| files.write(&path, &bytes))).await
+    pub async fn write_path(&self, folder: &Path, path: &Path, bytes: Vec<u8>) -> io::Result<()> {
+        let (folder, path) = (folder.to_owned(), path.to_owned());
+        self.inner.on_disk(move |folders| folders.write_path(&folder, &path, &bytes)).await
     }
 }

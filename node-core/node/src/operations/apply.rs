@@ -2,6 +2,7 @@
 
 pub(crate) mod contents;
 mod error;
+mod grants;
 mod mount_classes;
 mod mount_facts;
 pub(crate) mod stack_text;

@@ -10,6 +10,7 @@
 
 pub(crate) mod found;
 pub(crate) mod journal;
+mod offers;
 mod operation;
 mod recovery;
 mod watch;
@@ -25,6 +26,7 @@ pub(crate) fn start(base: &Base, rpc: &NodeRpc, journal: PathBuf) -> Stacks {
     let stacks = Stacks::new(base, journal::Journal::new(journal));
     found::register(base, rpc);
     base.supervise_with("stack journal", stacks.clone(), watch::journal);
+    base.supervise_with("offered grants", stacks.clone(), watch::offers);
     base.supervise_with("foreign containers", stacks.clone(), watch::foreign_containers);
     stacks
 }

@@ -3,6 +3,7 @@
 use std::{
     fs::File,
     io::{self, ErrorKind},
+    os::unix::fs::MetadataExt as _,
     path::{Component, Path, PathBuf},
 };
 
@@ -24,7 +25,8 @@ const MAX_LINKS: usize = 40;
 
 /// Describes `path`, and counts up to `max_files` entries below it.
 pub(super) fn probe(root: &File, path: &Path, max_files: u64) -> io::Result<PathProbe> {
-    let path = resolve(root, path)?;
+    let mut links = Vec::new();
+    let path = resolve(root, path, &mut links)?;
     // Opening a folder mounts its disk, if the system does that on demand.
     let nearest =
         path.ancestors().find_map(|path| unless_vanished(descend(root, path)).transpose());
@@ -34,6 +36,8 @@ pub(super) fn probe(root: &File, path: &Path, max_files: u64) -> io::Result<Path
 
     let mut probe = PathProbe {
         path,
+        links,
+        owner: stat.and_then(|it| it.inode).map_or(nearest.metadata()?.uid(), |it| it.owner.user),
         is_complete: true,
         file_system: volume.f_fsid,
         free_bytes: volume.f_bavail.saturating_mul(volume.f_frsize),
@@ -52,9 +56,9 @@ pub(super) fn probe(root: &File, path: &Path, max_files: u64) -> io::Result<Path
     Ok(probe)
 }
 
-/// Returns an absolute path without links, which may not exist. The system would resolve absolute
-/// links in the container of the proxy.
-pub(super) fn resolve(root: &File, path: &Path) -> io::Result<PathBuf> {
+/// Returns an absolute path without links, which may not exist, and adds the links to `links`. The
+/// system would resolve absolute links in the container of the proxy.
+fn resolve(root: &File, path: &Path, links: &mut Vec<(PathBuf, u32)>) -> io::Result<PathBuf> {
     if !path.is_absolute() {
         return Err(io::Error::other(format!("{} is no absolute path", path.display())));
     }
@@ -71,8 +75,10 @@ pub(super) fn resolve(root: &File, path: &Path) -> io::Result<PathBuf> {
 
             let next = resolved.join(part);
             if let Some(entry) = unless_vanished(entry_below(root, &next))?
-                && unless_vanished(entry.stat())?.is_some_and(|stat| stat.kind == StatKind::Link)
+                && let Some(stat) = unless_vanished(entry.stat())?
+                && stat.kind == StatKind::Link
             {
+                links.extend(stat.inode.map(|inode| (next, inode.owner.user)));
                 pending = resolved.join(entry.read_link()?).join(parts.as_path());
                 continue 'links;
             }

@@ -16,7 +16,7 @@ use covey_state::{
 };
 use covey_types::{Name, NodeId, agent::AgentSpec, job::JobSpec, secret::SecretName};
 
-use super::PlanError;
+use super::{PlanError, grants};
 use crate::{
     NodeHandle, Views, operations::apply::stack_text, operations::mounts::abandoned_folder,
     work::schedules::Calendar,
@@ -41,10 +41,19 @@ pub(crate) async fn compare(
         comparison.obstacles.extend(error.map(|error| format!("{name}: {error}")));
     }
 
-    for agent in plan.agents.iter().filter(|agent| contents.agent(&agent.spec.name).is_some()) {
+    for agent in &plan.agents {
+        comparison.obstacles.extend(grants::linked_file(handle, agent).await);
+        let Some(old) = contents.agent(&agent.spec.name) else { continue };
+
         let spec = contents.complete(&agent.spec);
-        let error = handle.read(move |node| node.continuity_error(&spec)).await?;
-        comparison.obstacles.extend(error.map(|error| error.to_string()));
+        let edit = spec.clone();
+        if let Some(error) = handle.read(move |node| node.continuity_error(&edit)).await? {
+            comparison.obstacles.push(error.to_string());
+        } else {
+            let review = grants::review(handle, agent, [&old.spec, &spec], &mut comparison);
+            let error = Box::pin(review).await.err();
+            comparison.obstacles.extend(error.map(|error| error.to_string()));
+        }
         comparison.obstacles.extend(Box::pin(abandoned_folder(handle, &agent.spec)).await);
     }
 

@@ -73,7 +73,13 @@ pub(super) async fn take(
         let planned_schedule = plan.schedules.iter().find(|schedule| schedule.name == name);
         let result = match (subject, planned_agent, planned_schedule) {
             (ImportSubject::Agent, Some(planned), _) => {
-                Box::pin(apply_agent(commands, planned, contents)).await
+                let stacks = &commands.node().parts.stacks;
+                let offers = stacks.hold_offers(&name).await;
+                let result = Box::pin(apply_agent(commands, planned, contents)).await;
+
+                drop(offers);
+                stacks.withdraw_unused_offers(&name).await;
+                result
             }
             (ImportSubject::Agent, None, _) => commands.remove_agent(name.clone()).await,
             (ImportSubject::Schedule, _, Some(planned)) => {
@@ -118,7 +124,10 @@ async fn apply_agent(
     let before = view_now(commands).await?.agents.clone();
     let change = async {
         match contents.agent(&planned.spec.name) {
-            Some(old) => change_agent(commands, planned, old, contents, &new_secrets).await,
+            Some(old) => {
+                change_agent(commands, planned, old, contents, &new_secrets).await?;
+                take_in_grants(commands, planned).await
+            }
             None => {
                 set_secrets(commands, new_secrets.clone()).await?;
                 add_agent(commands, planned).await
@@ -243,6 +252,29 @@ async fn change_agent(
         await_update(commands, name).await?;
     }
     await_instances(commands, planned, &previous).await
+}
+
+/// Restarts a stack that still runs on the node's own copy of a bind mount, which has a grant now.
+async fn take_in_grants(
+    commands: &dyn StepCommands,
+    planned: &ImportedAgent,
+) -> Result<(), String> {
+    let (node, name) = (commands.node(), &planned.spec.name);
+    let project = planned.spec.compose_project().filter(|it| it.home == Some(node.id()));
+    let Some(project) = project else { return Ok(()) };
+
+    let grants = node.parts.host.grants(name);
+    let is_in_place = project.data_roots().iter().all(|root| {
+        !root.source.starts_with('/') || grants.iter().any(|grant| grant.data_path == root.path)
+    });
+    let views = view_now(commands).await?;
+    let runs_here = |it: &AgentView| it.id == *name && it.should_run && it.node == Some(node.id());
+    if is_in_place || !views.agents.iter().any(runs_here) {
+        return Ok(());
+    }
+
+    execute(commands, Command::RestartAgent { name: name.clone() }).await?;
+    await_instances(commands, planned, &views.agents).await
 }
 
 /// Returns the computer that the file names, or this one for an agent that must stay on one.

@@ -43,7 +43,7 @@ impl MountSources {
         for source in project.mount_sources() {
             let (root, rest) = project.data_root_of(source);
             let Some(key) = project.data_path(root) else {
-                check_inner_source(folders, &grants, project, source)?;
+                check_inner_source(folders, project, source)?;
                 continue;
             };
 
@@ -87,13 +87,10 @@ impl MountSources {
 }
 
 /// Checks that a source of another class than data has its planned location, if the way there
-/// passes a place in which a snapshot can put links.
-fn check_inner_source(
-    folders: &DataFolders,
-    grants: &[PlaceGrant],
-    project: &Project,
-    source: &str,
-) -> io::Result<()> {
+/// passes a place of any stack in which a snapshot can put links.
+fn check_inner_source(folders: &DataFolders, project: &Project, source: &str) -> io::Result<()> {
+    let all = folders.catalogs().into_iter().filter_map(|(name, _)| folders.grants(&name).ok());
+    let grants: Vec<PlaceGrant> = all.flatten().collect();
     let is_written = |folder: &Path| {
         let key = project.data_path(&folder.to_string_lossy());
         let mut writable = grants.iter().filter(|grant| grant.is_writable());
@@ -134,10 +131,15 @@ mod tests {
 
     use covey_content::ContentStore;
     use covey_os::clock;
-    use covey_types::NodeId;
+    use covey_types::{
+        NodeId,
+        agent::{DataSetId, DataStart},
+    };
     use serde_json::json;
 
     use super::*;
+
+    const NODE: NodeId = NodeId([1; 32]);
 
     #[test]
     fn standby_mounts_no_link_and_no_missing_folder() {
@@ -148,10 +150,7 @@ mod tests {
         let name = Name::new("wiki").unwrap();
 
         let home = tempfile::tempdir().unwrap();
-        let store = ContentStore::open(home.path().join("store"), 0).unwrap();
-        let root = home.path().join("data");
-        let folders =
-            DataFolders::new(NodeId([1; 32]), clock::wall, &root, store, None, |_| Ok(()));
+        let folders = folders_in(home.path());
         let find = || MountSources::find(&folders, &name, &project).map_err(|it| it.to_string());
 
         let inner = folders.path(&name).join(project.data_path("/srv/app/sub/db").unwrap());
@@ -165,5 +164,33 @@ mod tests {
             fs::remove_file(path).unwrap();
         }
         assert!(find().unwrap_err().contains("no snapshot"));
+    }
+
+    #[test]
+    fn other_mount_within_a_place_follows_only_its_planned_link() {
+        let home = tempfile::tempdir().unwrap();
+        let root = home.path().canonicalize().unwrap();
+        let [app, media, disk] =
+            ["app", "app/media", "disk"].map(|path| root.join(path).display().to_string());
+        let volumes = [format!("{app}:/app"), format!("{media}:/media")];
+        let mounts = json!({ &app: {}, &media: { "class": "stays_here", "real_path": disk } });
+        let project = json!({ "services": { "a": { "volumes": volumes } }, "mounts": mounts });
+        let project = Project { home: Some(NODE), ..serde_json::from_value(project).unwrap() };
+
+        let (folders, name) = (folders_in(&root), Name::new("wiki").unwrap());
+        folders.grant(&name, &project, &BTreeMap::new()).unwrap();
+        folders.open(&name, &DataStart::empty(DataSetId(1)), &[], Some(&project)).unwrap();
+        let find = || MountSources::find(&folders, &name, &project).map_err(|it| it.to_string());
+
+        symlink(&disk, &media).unwrap();
+        find().unwrap();
+        fs::remove_file(&media).unwrap();
+        symlink("/etc", &media).unwrap();
+        assert!(find().unwrap_err().contains("new links"));
+    }
+
+    fn folders_in(home: &Path) -> DataFolders {
+        let store = ContentStore::open(home.join("store"), 0).unwrap();
+        DataFolders::new(NODE, clock::wall, &home.join("data"), store, None, |_| Ok(()))
     }
 }

@@ -71,21 +71,22 @@ impl DataFolders {
                 disk: DiskIdentity::default(),
                 permitted: writable.clone(),
                 writable,
+                may_fill: self.has_own_copy(name, &record, &data_path),
             };
-            let grant = self.examine(request, record.active.get(&data_path))?;
+            let grant = self.examine(name, request, record.active.get(&data_path))?;
             grants.insert(data_path, grant);
         }
 
         self.update_places(name, |record| {
             for (key, grant) in &grants {
                 if let Some(active) = record.active.get_mut(key) {
-                    active.permitted.extend(grant.permitted.iter().cloned());
                     active.path.clone_from(&grant.path);
                     active.disk = grant.disk.clone();
                 }
             }
             // All are offered, because the active ones may belong to a removed stack of this name.
-            record.offered = grants;
+            record.offered.extend(grants);
+            record.offered_set = None;
         })
     }
 
@@ -156,13 +157,21 @@ impl DataFolders {
         self.content.release(&precopy_owner(name)).map_err(io::Error::other)
     }
 
-    /// Completes a grant from the files. Creates a missing folder, unless it is the `active` place.
-    fn examine(&self, grant: PlaceGrant, active: Option<&PlaceGrant>) -> io::Result<PlaceGrant> {
+    /// Completes a grant from the files. Creates a missing place, unless it is the `active` one.
+    fn examine(
+        &self,
+        name: &Name,
+        grant: PlaceGrant,
+        active: Option<&PlaceGrant>,
+    ) -> io::Result<PlaceGrant> {
         let refuse = |reason: &str| {
             io::Error::other(format!("{} cannot be data: {reason}", grant.path.display()))
         };
         let files = self.outside()?;
-        let mut probe = files.probe(&grant.path, 0)?;
+        let mut probe = match active {
+            Some(_) => files.probe(&grant.path, 0)?,
+            None => self.resolve_path(&grant.path)?,
+        };
         let table = MountTable::read();
         let disk = DiskIdentity::of(&probe, &table);
 
@@ -189,6 +198,11 @@ impl DataFolders {
             PathKind::Special => return Err(refuse("it is a socket, a pipe or a device")),
             PathKind::Missing if grant.volume.is_some() => {
                 return Err(refuse("the engine keeps this volume where Covey cannot see it"));
+            }
+            PathKind::Missing if self.own_kind(name, &grant) == PathKind::File => {
+                probe.path.parent().map_or(Ok(()), |parent| files.create_folder(parent))?;
+                files.write(&probe.path, &[])?;
+                probe.kind = PathKind::File;
             }
             PathKind::Missing => {
                 files.create_folder(&probe.path)?;

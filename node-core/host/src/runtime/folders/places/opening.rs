@@ -1,11 +1,11 @@
 //! Changes of the set of places: at a start with other mounts, and at the end of a data set.
 
-use std::{collections::BTreeSet, io, path::Path};
+use std::{collections::BTreeSet, io};
 
 use covey_content::{PathKind, ScanSource};
 use covey_types::{
     Name,
-    agent::{DataStart, Project, SnapshotCause},
+    agent::{DataSetId, DataStart, Project, SnapshotCause},
 };
 
 use super::{Grants, PlaceGrant, PlaceRecord, data_sources};
@@ -22,28 +22,38 @@ pub(in crate::runtime::folders) struct FolderRequest<'a> {
 }
 
 impl PlaceRecord {
+    /// Returns the grant that a start would use for a path of the data folder.
+    pub(super) fn grant_of(&self, key: &str) -> Option<PlaceGrant> {
+        let offer = self.offered.get(key);
+        let mut grant = self.active.get(key).or(offer).or(self.dormant.get(key))?.clone();
+        grant.permitted.extend(offer.into_iter().flat_map(|offer| offer.permitted.clone()));
+        Some(grant)
+    }
+
+    /// Withdraws the offered grants if they were made for another data set than `set`.
+    pub(super) fn drop_offers_unless_for(&mut self, set: DataSetId) {
+        if self.offered_set.take_if(|own| *own != set).is_some() {
+            self.offered.clear();
+        }
+    }
+
     /// Returns the grants that `project` uses; fails if it needs more rights than they give.
     pub(super) fn used_by(&self, project: &Project) -> io::Result<Grants> {
         let mut used = self.active.clone();
         used.retain(|key, _| may_be_image_volume(project, key));
 
         for (key, source) in data_sources(project) {
-            let candidates = [&self.active, &self.offered, &self.dormant];
-            let Some(grant) = candidates.iter().find_map(|grants| grants.get(&key)) else {
-                continue;
-            };
+            let Some(grant) = self.grant_of(&key) else { continue };
 
-            let is_permitted = |path: &String| {
-                grant.permitted.iter().any(|scope| Path::new(path).starts_with(scope))
-            };
-            if !source.writable.iter().all(is_permitted) {
+            if !source.writable.iter().all(|path| grant.permits(path)) {
                 return Err(io::Error::other(format!(
                     "Covey may only read {}. To allow writing, apply the compose file on this \
-                     computer",
-                    grant.path.display()
+                     computer, with `--mount {}=data`",
+                    grant.path.display(),
+                    source.source
                 )));
             }
-            used.insert(key, PlaceGrant { writable: source.writable, ..grant.clone() });
+            used.insert(key, PlaceGrant { writable: source.writable, ..grant });
         }
         Ok(used)
     }
@@ -65,6 +75,7 @@ impl DataFolders {
             return Ok(());
         }
 
+        self.update_places(name, |record| record.drop_offers_unless_for(start.set))?;
         let folder_set = self.catalog(name).folder.as_ref().map(|folder| folder.version.set);
         if record.set.into_iter().chain(folder_set).any(|set| set != start.set) {
             self.end_grants(name, folder)?;
@@ -97,7 +108,15 @@ impl DataFolders {
         if must_write {
             self.open_folder(name, folder, request)?;
         }
-        self.activate(name, folder, request, used).map(drop)
+        match self.activate(name, folder, request, used)?.first() {
+            None => Ok(()),
+            Some(grant) => Err(io::Error::other(format!(
+                "both {} and Covey's copy have files. Put those that you want at the first path, \
+                 and move the copy {} out of Covey's folder",
+                grant.path.display(),
+                self.path(name).join(&grant.data_path).display()
+            ))),
+        }
     }
 
     /// Fails if the next start would use the node's own copy of a bind mount of `project`.
@@ -109,11 +128,13 @@ impl DataFolders {
             }
 
             let offer = record.offered.get(&key);
-            if !offer.map_or(Ok(false), |grant| self.can_fill(name, grant))? {
+            let is_usable = |grant: &PlaceGrant| -> io::Result<bool> {
+                Ok(self.can_fill(name, grant)? || self.replaces_copy(name, grant))
+            };
+            if !offer.map_or(Ok(false), is_usable)? {
                 return Err(io::Error::other(format!(
-                    "the stack uses Covey's copy {copy} instead of {place}. Stop the stack, put \
-                     the files that you want at {place}, and move the copy out of Covey's folder. \
-                     Then add a comment to the compose file, apply it, and start the stack",
+                    "the stack uses Covey's copy {copy} instead of {place}. Rename {place} if it \
+                     exists, and apply the stack again: Covey then moves its copy there",
                     copy = self.path(name).join(&key).display(),
                     place = mount.source
                 )));
@@ -145,7 +166,9 @@ impl DataFolders {
 
         let exclude = &self.catalog(name).exclude.clone();
         let request = FolderRequest { start, exclude, owners: FileOwners::Containers };
-        match self.activate(name, &mut folder, request, used)?.first() {
+        let occupied = self.activate(name, &mut folder, request, used)?;
+        self.revoke(name)?;
+        match occupied.first() {
             None => Ok(()),
             Some(grant) => Err(io::Error::other(format!(
                 "{} has other files than the stack. Move them away, and try again",
@@ -155,7 +178,7 @@ impl DataFolders {
     }
 
     /// Brings a folder that no instance uses to the snapshot of `start`.
-    pub(in crate::runtime::folders) fn write_closed(
+    fn write_closed(
         &self,
         name: &Name,
         folder: &mut FolderUse,
@@ -172,8 +195,8 @@ impl DataFolders {
         self.snapshot(name, folder, SnapshotContext::without_instance(SnapshotCause::Stopped))
     }
 
-    /// Gives up the data folder and its grants. The places are neither read nor written, because
-    /// Compose may use them again.
+    /// Gives up the data folder and its grants. Except for their repair, the places are neither read
+    /// nor written, because Compose may use them again.
     pub(in crate::runtime::folders) fn end_grants(
         &self,
         name: &Name,
@@ -193,7 +216,11 @@ impl DataFolders {
         folder.scanned = None;
 
         self.update_places(name, |record| {
-            *record = PlaceRecord { offered: record.offered.clone(), ..PlaceRecord::default() };
+            // A new stack of this name may have its offers already.
+            let PlaceRecord { offered, offered_set, set, .. } = std::mem::take(record);
+            if offered_set.is_none() || offered_set != set {
+                (record.offered, record.offered_set) = (offered, offered_set);
+            }
         })?;
         self.remove(&path.join(DISCARDED))
     }
@@ -256,7 +283,7 @@ impl DataFolders {
     /// Makes `used` the places of a folder that needs no write, and leaves it closed.
     ///
     /// Data that lies in the node's own folder moves only into an empty place. Returns the grants
-    /// that are dropped because both have files.
+    /// that stay offered because both have files.
     fn activate(
         &self,
         name: &Name,
@@ -265,7 +292,9 @@ impl DataFolders {
         mut used: Grants,
     ) -> io::Result<Vec<PlaceGrant>> {
         let record = self.place_record(name)?;
-        let has_own_copy = |key: &String, _: &mut PlaceGrant| self.has_own_copy(name, &record, key);
+        let has_own_copy = |key: &String, grant: &mut PlaceGrant| {
+            self.has_own_copy(name, &record, key) && !self.replaces_copy(name, grant)
+        };
         let copied: Grants = used.extract_if(.., has_own_copy).collect();
 
         self.update_places(name, |record| {
@@ -279,20 +308,19 @@ impl DataFolders {
         self.snapshot(name, folder, SnapshotContext::without_instance(SnapshotCause::Stopped))?;
         self.free_precopy(name)?;
 
-        let mut dropped = Vec::new();
-        for (key, grant) in copied {
+        let mut occupied = Vec::new();
+        for grant in copied.into_values() {
             if self.can_fill(name, &grant)? {
                 self.fill(name, grant)?;
             } else {
-                self.update_places(name, |record| drop(record.offered.remove(&key)))?;
-                dropped.push(grant);
+                occupied.push(grant);
             }
         }
-        Ok(dropped)
+        Ok(occupied)
     }
 
     /// Returns `true` if the files of `key` lie in the node's own folder.
-    fn has_own_copy(&self, name: &Name, record: &PlaceRecord, key: &str) -> bool {
+    pub(super) fn has_own_copy(&self, name: &Name, record: &PlaceRecord, key: &str) -> bool {
         !record.active.contains_key(key)
             && !record.dormant.contains_key(key)
             && self.path(name).join(key).symlink_metadata().is_ok()
@@ -300,10 +328,26 @@ impl DataFolders {
 
     /// Returns `true` if the node's own copy can move into the place of `grant`.
     fn can_fill(&self, name: &Name, grant: &PlaceGrant) -> io::Result<bool> {
-        Ok(grant.kind == PathKind::Folder
-            && grant.writable.contains(&grant.data_path)
-            && self.path(name).join(&grant.data_path).is_dir()
-            && self.outside()?.probe(&grant.path, 1)?.is_empty_folder())
+        let probe = self.outside()?.probe(&grant.path, 1)?;
+        let is_empty = probe.is_empty_folder() || probe.kind == PathKind::File && probe.size == 0;
+        Ok(is_empty && grant.kind == self.own_kind(name, grant))
+    }
+
+    /// Returns `true` for a read-only place with files, which prevail over the node's own copy.
+    fn replaces_copy(&self, name: &Name, grant: &PlaceGrant) -> bool {
+        !grant.is_writable()
+            && grant.kind == self.own_kind(name, grant)
+            && matches!(self.can_fill(name, grant), Ok(false))
+    }
+
+    /// Returns the kind of the node's own copy that may move into the place of `grant`.
+    pub(super) fn own_kind(&self, name: &Name, grant: &PlaceGrant) -> PathKind {
+        let may_move = grant.may_fill || grant.writable.contains(&grant.data_path);
+        match self.path(name).join(&grant.data_path).symlink_metadata() {
+            Ok(copy) if may_move && copy.is_dir() => PathKind::Folder,
+            Ok(copy) if may_move && copy.is_file() => PathKind::File,
+            Ok(_) | Err(_) => PathKind::Missing,
+        }
     }
 }
 

@@ -63,11 +63,16 @@ pub(crate) async fn save_file(
         return Err(StackTextError::Outdated(name.clone()));
     }
 
-    for (path, text) in stack.sources.files_to_write() {
-        if seen.iter().any(|diff| diff.name == stack.sources.label(&path)) {
-            let result = node.parts.host.write_path(&path, text.into_bytes()).await;
-            result.map_err(|error| StackTextError::File { path, error })?;
-        }
+    let folder = &stack.sources.folder;
+    let mut files = stack.sources.files_to_write();
+    files.retain(|path, _| seen.iter().any(|diff| diff.name == stack.sources.label(path)));
+    for path in files.keys().cloned() {
+        let result = node.parts.host.check_links(folder, &path).await;
+        result.map_err(|error| StackTextError::File { path, error })?;
+    }
+    for (path, text) in files {
+        let result = node.parts.host.write_path(folder, &path, text.into_bytes()).await;
+        result.map_err(|error| StackTextError::File { path, error })?;
     }
 
     // A further version would abandon an update that is on trial.

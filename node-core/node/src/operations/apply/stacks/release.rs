@@ -6,7 +6,6 @@ use covey_core::{Command, Node, node::AgentView};
 use covey_host::ComposeEngine;
 use covey_os::clock;
 use covey_types::agent::{AgentPhase, AgentSpec, Project, Runtime};
-use tokio::fs;
 
 use super::{
     ReleasePlan,
@@ -31,6 +30,7 @@ pub(crate) async fn release(commands: &dyn StepCommands, plan: &ReleasePlan) -> 
         return Err(refusal(plan.preview.obstacles.join("; ")));
     }
 
+    let _offers = commands.node().parts.stacks.hold_offers(name).await;
     let first = if plan.is_away { StackStep::Returning } else { StackStep::Stopping };
     let operation = commands.node().parts.stacks.begin(name, first).await;
     let operation = operation.map_err(|error| refusal(error.to_string()))?;
@@ -81,7 +81,7 @@ async fn hand_over(
 
     engine.hand_over(&project).await?;
     for (path, text) in &plan.files {
-        let result = write_file(node, path, text).await;
+        let result = write_file(node, &plan.folder, path, text).await;
         result.map_err(|error| io::Error::other(format!("{}: {error}", path.display())))?;
     }
 
@@ -156,20 +156,19 @@ async fn fill_volumes(
     host.revoke(&spec.name).await?;
     host.grant(&spec.name, &new).await?;
     host.write_back(&spec.name).await?;
+    host.check_mount_links(project).await?;
     host.check_in_place(&spec.name, project).await
 }
 
 /// Writes a file of the stack, and keeps its former text beside it.
-async fn write_file(node: &NodeHandle, path: &Path, text: &str) -> io::Result<()> {
+async fn write_file(node: &NodeHandle, folder: &Path, path: &Path, text: &str) -> io::Result<()> {
     let host = &node.parts.host;
     // The former text of a link would be a copy of any file of the computer.
-    host.check_links(path).await?;
+    host.check_links(folder, path).await?;
 
     if let Some(former) = stack_text::read_file(node, path).await.map_err(io::Error::other)? {
         let backup = format!("{}.before-release-{}", path.display(), clock::wall().0 / 1_000);
-        host.write_path(Path::new(&backup), former.into_bytes()).await?;
-    } else if let Some(parent) = path.parent() {
-        let _reported_by_the_write = fs::create_dir_all(parent).await;
+        host.write_path(folder, Path::new(&backup), former.into_bytes()).await?;
     }
-    host.write_path(path, text.as_bytes().to_vec()).await
+    host.write_path(folder, path, text.as_bytes().to_vec()).await
 }

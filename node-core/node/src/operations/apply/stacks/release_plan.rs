@@ -33,6 +33,8 @@ pub struct ReleasePreview {
 pub(crate) struct ReleasePlan {
     pub(crate) preview: ReleasePreview,
     pub(super) spec: Arc<AgentSpec>,
+    /// Folder of the compose file.
+    pub(super) folder: PathBuf,
     /// Texts that the release writes, by absolute path.
     pub(crate) files: BTreeMap<PathBuf, String>,
     /// `true` if another computer runs the stack, or has its newest data.
@@ -55,13 +57,14 @@ impl ReleasePlan {
         };
         let (is_away, obstacles) = node.read(read).await?;
         let preview = ReleasePreview { command, obstacles, ..ReleasePreview::default() };
-        let mut plan = Self { preview, spec: Arc::clone(&stack.spec), files: [].into(), is_away };
+        let (spec, folder) = (Arc::clone(&stack.spec), stack.sources.folder.clone());
+        let mut plan = Self { preview, spec, folder, files: [].into(), is_away };
 
         if let Some(home) = project.home.or(stack.document.node).filter(|home| *home != me) {
             let views = node.view_now().await?;
             plan.preview.obstacles.push(match views.nodes.iter().find(|it| it.id == home) {
                 Some(home) => format!("its files are on {}: release it there", home.name),
-                None => "its computer is gone: save the data with `covey data export`".to_owned(),
+                None => format!("its computer is gone: first run `covey stack home {name}`"),
             });
             return Ok(plan);
         }
@@ -138,6 +141,10 @@ pub(super) fn obstacles(node: &Node, name: &Name) -> Vec<String> {
     let next = if node.has_data_elsewhere(name) { Operation::Move } else { Operation::Remove };
     let at_stake = node.data_at_stake(&next(name.clone()));
     let mut obstacles: Vec<String> = at_stake.into_iter().map(|data| data.text).collect();
+    if let Some(last) = obstacles.last_mut() {
+        *last =
+            format!("{last}. To resolve that, open the tab Data, or run `covey data ls {name}`");
+    }
 
     let latest = node.spec_versions(name).into_iter().next();
     if latest.is_some_and(|version| matches!(version.state, SpecVersionState::Updating { .. }))
