@@ -75,7 +75,18 @@ impl Household {
     /// If the computer does not start or join.
     #[must_use]
     pub fn pair_second(&self, first: &Computer) -> Computer {
-        let second = self.start_computer(2, "attic", Some(self.files.path()));
+        self.pair(first, Some(self.files.path()))
+    }
+
+    /// Does the same as [`Self::pair_second`] for a computer that will replace `first`, and so uses
+    /// the same folder for the user's files.
+    #[must_use]
+    pub fn pair_successor(&self, first: &Computer) -> Computer {
+        self.pair(first, None)
+    }
+
+    fn pair(&self, first: &Computer, hidden: Option<&Path>) -> Computer {
+        let second = self.start_computer(2, "attic", hidden);
         let second = second.unwrap_or_else(|| panic!("the second engine does not start"));
 
         pair_as(Role::Admin, &second.node, &first.node);

@@ -45,6 +45,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::away::on_docker::power_loss",
         "::clocks::",
         "::consensus::two_nodes_survive_the_loss_of_the_learner",
+        "::adopt::grants::",
         "::adopt::power_loss::",
         "::adopt::variants::",
         "::days::",

@@ -21,7 +21,7 @@ pub(crate) enum StackTextVerb {
         #[arg(long)]
         reset: bool,
         /// Apply the change without a question
-        #[arg(long)]
+        #[arg(long, short)]
         yes: bool,
     },
     /// List the variables of a stack, or change some; the others keep their values
@@ -35,7 +35,7 @@ pub(crate) enum StackTextVerb {
         #[arg(long, value_name = "NAME")]
         unset: Vec<String>,
         /// Apply the change without a question
-        #[arg(long)]
+        #[arg(long, short)]
         yes: bool,
     },
     /// Show how the text that runs (+) differs from its file (-), or from an earlier version
@@ -50,6 +50,13 @@ pub(crate) enum StackTextVerb {
     Load(FileTransfer),
     /// Overwrite the file that a stack came from with the text that runs
     Save(FileTransfer),
+    /// Put the folders of a stack on this computer, after its own computer was removed
+    Home(FileTransfer),
+    /// Cancel an adoption or an update that is still copying data
+    Cancel {
+        /// Name of the stack
+        stack: Name,
+    },
 }
 
 /// File in the text of a stack.
@@ -62,12 +69,12 @@ pub(crate) struct TextSelector {
     pub(crate) file: Option<String>,
 }
 
-/// Copy between the text of a stack and its file.
+/// Copy between a stack and the files of this computer.
 #[derive(Debug, Args)]
 pub(crate) struct FileTransfer {
     /// Name of the stack
     pub(crate) stack: Name,
     /// Proceed without a question
-    #[arg(long)]
+    #[arg(long, short)]
     pub(crate) yes: bool,
 }

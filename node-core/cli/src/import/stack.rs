@@ -9,8 +9,8 @@ use std::{
 
 use covey_import::{ImportAction, StackFile, StackVariable};
 use covey_node::control::{
-    ApplyStack, CompareStackFile, CompareStackVersions, DraftBase, GetStackText, PlanStack,
-    SaveStackFile, StackDraft, StackText,
+    ApplyStack, CancelStackCopy, CompareStackFile, CompareStackVersions, DraftBase, GetStackText,
+    PlanStack, SaveStackFile, StackDraft, StackText,
 };
 use covey_types::Name;
 
@@ -65,6 +65,16 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: StackTextVerb) -> CliR
             change(stack, yes).apply(draft).await
         }
         StackTextVerb::Save(FileTransfer { stack, yes }) => change(stack, yes).save().await,
+        StackTextVerb::Home(FileTransfer { stack, yes }) => {
+            let change = change(stack, yes);
+            let base = DraftBase::NewHome { revision: change.read().await?.revision };
+            change.apply(StackDraft { base, ..StackDraft::default() }).await
+        }
+        StackTextVerb::Cancel { stack: name } => {
+            client.request(&CancelStackCopy { name }).await?;
+            out.done("the copy is cancelled");
+            Ok(())
+        }
     }
 }
 

@@ -45,10 +45,11 @@ impl ImportedAgent {
         }
         project.mounts = classifier.records;
 
+        let stated = project.home.filter(|home| Some(*home) == computer.node);
         project.home = computer.node;
-        project.home = stored
-            .and_then(|old| old.home_of_mounts().or(project.home_of_mounts()).or(old.home))
-            .or(computer.node);
+        let kept =
+            stored.and_then(|old| old.home_of_mounts().or(project.home_of_mounts()).or(old.home));
+        project.home = stated.or(kept).or(computer.node);
         if !project.data_roots().is_empty() {
             self.spec.data.get_or_insert_with(DataFolder::default);
         }

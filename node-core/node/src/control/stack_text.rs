@@ -165,6 +165,7 @@ impl From<StackTextError> for ApiError {
             StackTextError::Unreadable(_) => "Use another computer, or add its compose file again.",
             StackTextError::Outdated(_) => "Open it again, and repeat your change.",
             StackTextError::NoFile(_) => "If it has a file, use the computer with that file.",
+            StackTextError::HomeIsMember { .. } => "To replace it, retire or remove it first.",
             StackTextError::NoHome => "Save the text as a file, and add that file.",
             StackTextError::File { .. } => "Check its folder and its disk, and try again.",
             StackTextError::Secret(_) | StackTextError::Entropy(_) | StackTextError::Task(_) => {

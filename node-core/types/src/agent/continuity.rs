@@ -56,6 +56,12 @@ pub enum ContinuityError {
          run `covey move {name} {computer}`, and then repeat this change"
     )]
     Away { name: Name, mount: String, computer: String },
+    /// The edit concerns the files of a home computer that is no member: replace that computer.
+    #[error(
+        "{mount} belongs to a computer that is not in this cluster: keep the paths as they were, \
+         and first run `covey stack home {name}` on the computer that replaces it"
+    )]
+    HomeGone { name: Name, mount: String },
     /// The edit changes the home computer, or reclassifies a mount without one: use a plan.
     #[error(
         "{name} would not find the files of its mounts: leave `home` and `mounts` as they are, and \

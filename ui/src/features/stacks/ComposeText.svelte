@@ -31,6 +31,11 @@
   const fileNames = $derived(edit?.base.files.map((file) => file.name) ?? []);
   const file = $derived(fileNames.find((file) => file === chosenFile) ?? fileNames[0] ?? "");
   const computer = $derived(stored?.node ? cluster.nodeName(stored.node) : "its computer");
+  const isHomeGone = $derived.by(() => {
+    const runtime = cluster.agent(name)?.runtime;
+    const home = runtime?.kind === "project" ? runtime.home : undefined;
+    return Boolean(home) && cluster.nodes.every(({ id }) => id !== home);
+  });
 
   $effect(() =>
     repeat(
@@ -58,6 +63,19 @@
 {#if stored && edit}
   {@const isLocal = stored.node === cluster.self?.id}
   {#if stored.file !== null && isLocal}<FileDifference {name} revision={stored.revision} />{/if}
+  {#if isHomeGone}
+    <Section title="Its computer is gone" card>
+      <p class="quiet">
+        Covey can put the stack's folders on this computer, at the same paths and with the current
+        data. You can then add bind mounts again, or release the stack.
+      </p>
+      <Button
+        small
+        onclick={() => (draft = { base: { kind: "new_home", revision: stored.revision } })}
+        >Make this computer its home…</Button
+      >
+    </Section>
+  {/if}
   <Section title="Compose" card>
     {#snippet tools()}
       {#if edit.hasChanges}<Button small onclick={discard}>Discard</Button>{/if}

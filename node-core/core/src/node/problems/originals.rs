@@ -29,8 +29,10 @@ impl Node {
         let holder = lineage.holder()?.node;
         let place = format!("The current data is on {}.", name_of(holder, nodes));
         Some(if nodes.iter().all(|member| member.id != home) {
-            let advice = "is no longer in this cluster, so they stay as they are";
-            let detail = format!("{place} The computer with the folders {advice}.");
+            let detail = format!(
+                "{place} The computer with the folders is not in this cluster. On the computer \
+                 that replaces it, open the stack's Compose tab, or run `covey stack home {name}`."
+            );
             notice.detail(detail).remedy(Remedy::view_snapshots(name))
         } else if holder == home {
             let detail = format!("Covey updates them when {name} starts.");

@@ -57,6 +57,35 @@ impl Supervision {
     }
 }
 
+/// Gives a version from before the replacement of a home computer the present home.
+pub(super) fn inherit_new_home(spec: &mut AgentSpec, previous: &AgentSpec, view: LocalView<'_>) {
+    let home = home_of(previous).filter(|_| !has_lost_home(previous, view));
+    if let Some(home) = home.filter(|_| has_lost_home(spec, view)) {
+        spec.set_home(home);
+    }
+}
+
+/// Returns `previous` with the home of `spec`, if that replaces a computer which is no member.
+///
+/// # Errors
+///
+/// The new home does not hold the data.
+pub(super) fn with_new_home(
+    spec: &AgentSpec,
+    previous: &AgentSpec,
+    view: LocalView<'_>,
+) -> Result<AgentSpec, SpecError> {
+    let mut previous = previous.clone();
+    let is_replaced = has_lost_home(&previous, view) && !has_lost_home(spec, view);
+    let Some(home) = home_of(spec).filter(|_| is_replaced) else { return Ok(previous) };
+
+    if let Some((_, mount)) = spec.needed_home(None) {
+        check_holder(spec, home, mount, view)?;
+    }
+    previous.set_home(home);
+    Ok(previous)
+}
+
 /// Refuses an edit that concerns the files of the home computer, while the data is elsewhere.
 pub(super) fn check_at_home(
     spec: &AgentSpec,
@@ -64,6 +93,26 @@ pub(super) fn check_at_home(
     view: LocalView<'_>,
 ) -> Result<(), SpecError> {
     let Some((home, mount)) = spec.needed_home(Some(previous)) else { return Ok(()) };
+    if view.roster.role(home).is_none() {
+        return Err(ContinuityError::HomeGone { name: spec.name.clone(), mount }.into());
+    }
+    check_holder(spec, home, mount, view)
+}
+
+fn home_of(spec: &AgentSpec) -> Option<NodeId> {
+    spec.compose_project()?.home
+}
+
+fn has_lost_home(spec: &AgentSpec, view: LocalView<'_>) -> bool {
+    home_of(spec).is_some_and(|home| view.roster.role(home).is_none())
+}
+
+fn check_holder(
+    spec: &AgentSpec,
+    home: NodeId,
+    mount: String,
+    view: LocalView<'_>,
+) -> Result<(), SpecError> {
     if Lineage::of(&spec.name, view).holder().is_none_or(|holder| holder.node == home) {
         return Ok(());
     }

@@ -1,9 +1,11 @@
 //! Classes for the mounts of a plan.
 
+use covey_core::node::NodeView;
 use covey_import::{ClusterContents, ComputerFacts, ExistingAgent, ImportPlan, ImportedAgent};
 use covey_types::{
     Name,
     agent::{AgentSpec, MountClass, Project, Runtime, SystemPath},
+    certificate::Role,
 };
 
 use super::{PlanError, contents, mount_facts};
@@ -22,9 +24,11 @@ pub(crate) async fn classify(node: &NodeHandle, plan: &mut ImportPlan) -> Result
         let old = contents.agent(&agent.spec.name);
         let stored = old.and_then(|old| project_of(&old.spec));
         let computer = agent.on.as_ref().or_else(|| old?.on.as_ref());
-        let is_home = match stored.and_then(Project::home_of_mounts) {
-            Some(home) => home == node.id(),
-            None => computer.is_none_or(|name| *name == here),
+        let is_home = match (stored.and_then(Project::home_of_mounts), computer) {
+            (Some(home), _) => home == node.id() || project.home == Some(node.id()),
+            (None, Some(chosen)) => *chosen == here,
+            // Ports and networks are expected at home, so an edit from elsewhere does not move it.
+            (None, None) => stored.and_then(|old| old.home).is_none_or(|home| home == node.id()),
         };
 
         let facts = if is_home {
@@ -34,6 +38,9 @@ pub(crate) async fn classify(node: &NodeHandle, plan: &mut ImportPlan) -> Result
             ComputerFacts::default()
         };
         agent.classify_mounts(stored, &facts);
+        if let Some((computer, free_bytes)) = roomiest_standby(&node.view_now().await?.nodes) {
+            agent.check_standby_room(computer, free_bytes);
+        }
 
         // A folder that a stack has used before is missing only if its disk is.
         let known = stored.map(Project::mount_sources).unwrap_or_default();
@@ -41,9 +48,22 @@ pub(crate) async fn classify(node: &NodeHandle, plan: &mut ImportPlan) -> Result
             if !is_home || known.contains(source) {
                 plan.notes.remove_folder(source);
             }
+            if stored.is_some_and(|stored| stored.data_path(source).is_some()) {
+                plan.notes.remove_file(source);
+            }
         }
     }
     Ok(())
+}
+
+/// Returns the other computer with the most free bytes; `None` if one of them is not measured.
+fn roomiest_standby(members: &[NodeView]) -> Option<(&str, u64)> {
+    let mut standbys = Vec::new();
+    for member in members.iter().filter(|member| !member.this && member.role > Role::Observer) {
+        let free_mib = member.disk_mib?.saturating_sub(member.disk_used_mib?);
+        standbys.push((member.name.as_str(), u64::from(free_mib) << 20));
+    }
+    standbys.into_iter().max_by_key(|(_, free_bytes)| *free_bytes)
 }
 
 /// Gathers the facts about the sources that are new, or for which a person has chosen a class.

@@ -9,6 +9,15 @@ use crate::{
 };
 
 impl AgentSpec {
+    /// Makes the paths of a stack, and those of its text, refer to `node`.
+    pub fn set_home(&mut self, node: NodeId) {
+        let Runtime::Project(project) = &mut self.runtime else { return };
+        project.home = Some(node);
+        if let Some(document) = &mut project.document {
+            document.node = Some(node);
+        }
+    }
+
     /// Returns the home computer and a source for which the agent must start there: for the first
     /// time, or after an edit from `previous`. See [`Project::source_needing_home`].
     #[must_use]
@@ -35,7 +44,7 @@ impl Project {
 
     /// Takes the home and the classes of `previous`, where no plan has decided otherwise.
     pub fn inherit_mounts(&mut self, previous: &Self) {
-        self.home = previous.home_of_mounts().or(self.home).or(previous.home);
+        self.home = self.home.or(previous.home);
 
         for (source, stored) in &previous.mounts {
             let is_mounted = self.service_mounts().any(|mount| mount.source == source);
@@ -96,6 +105,13 @@ impl Project {
         self.mount_sources().into_iter().filter_map(requirement).collect()
     }
 
+    /// Returns `true` if a service mounts a source where Compose puts its `secrets`.
+    #[must_use]
+    pub fn is_secret_file(&self, source: &str) -> bool {
+        let mut mounts = self.service_mounts();
+        mounts.any(|mount| mount.source == source && mount.target.starts_with("/run/secrets/"))
+    }
+
     /// Returns the reason for the class of a source, as a phrase for people.
     #[must_use]
     pub fn mount_reason(&self, source: &str) -> String {
@@ -119,12 +135,14 @@ impl Project {
         }
 
         let (root, _) = self.data_root_of(source);
-        if root != source {
+        if class == MountClass::Data && self.is_secret_file(source) {
+            "a secret file; snapshots and exports hold it unencrypted".to_owned()
+        } else if root != source {
             format!("part of {root}")
         } else if record.reason == MountReason::Unexamined && class == MountClass::Data {
             "a volume of this stack".to_owned()
         } else if record.reason == MountReason::Own && !self.writes_to(source) {
-            "read-only, so a copy travels".to_owned()
+            "read-only, so Covey never changes it".to_owned()
         } else {
             record.reason.to_string()
         }

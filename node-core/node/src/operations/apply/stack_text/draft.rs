@@ -51,6 +51,8 @@ pub enum DraftBase {
     Stored { revision: String },
     /// Files that the stack came from, as they are on the disk.
     File,
+    /// Stored text of this revision, with this computer in place of a home that is no member.
+    NewHome { revision: String },
 }
 
 /// Returns the plan for a draft of the stack `name`, or the mistake in its text.
@@ -61,6 +63,9 @@ pub(crate) async fn plan(
 ) -> Result<Result<ImportPlan, ImportError>, StackTextError> {
     let (mut sources, mut document, disk) = base(node, name, &draft.base).await?;
     let unedited = sources.files_to_write();
+    let is_stored = !matches!(draft.base, DraftBase::Empty | DraftBase::File);
+    let stored = is_stored.then(|| sources.stack()).flatten();
+    let stored_choices = stored.map(|stack| stack.mount_choices).unwrap_or_default();
     edit(&mut sources, &draft);
     document.is_edited |= document.file.is_some() && sources.files_to_write() != unedited;
 
@@ -92,6 +97,10 @@ pub(crate) async fn plan(
     }
 
     stack.spec.set_document(Some(document));
+    // The stored text may have another author, whose choice is no consent on this computer.
+    stack.mount_choices.retain(|source, class| {
+        *class != MountClass::Data || stored_choices.get(source) != Some(&MountClass::Data)
+    });
     stack.mount_choices.extend(draft.mounts.unwrap_or_default());
 
     // Applying the plan grants its mounts, and the person sees only those of the text.
@@ -104,7 +113,29 @@ pub(crate) async fn plan(
         );
         return Ok(Err(message.into()));
     }
+
+    if matches!(draft.base, DraftBase::NewHome { .. }) {
+        take_home(node, stack, &contents).await?;
+    }
     Ok(Ok(plan))
+}
+
+/// Makes this computer the home of a planned stack, and its preferred computer.
+async fn take_home(
+    node: &NodeHandle,
+    stack: &mut ImportedAgent,
+    contents: &ClusterContents,
+) -> Result<(), StackTextError> {
+    let name = stack.spec.name.clone();
+    let home = contents.agent(&name).and_then(|old| old.spec.compose_project()?.home);
+    let views = node.view_now().await?;
+    if let Some(member) = views.nodes.iter().find(|it| Some(it.id) == home && !it.this) {
+        return Err(StackTextError::HomeIsMember { name, computer: member.name.clone() });
+    }
+
+    stack.spec.set_home(node.id());
+    stack.on = Some(views.status.name.clone());
+    Ok(())
 }
 
 /// Returns the bind mounts of all services, as `SOURCE:TARGET[:OPTIONS]`.
@@ -143,7 +174,7 @@ async fn base(
             let sources = StackSources { file, folder, environment, ..StackSources::default() };
             Ok((sources, ProjectDocument::default(), DiskAccess::Read))
         }
-        DraftBase::Stored { revision } => {
+        DraftBase::Stored { revision } | DraftBase::NewHome { revision } => {
             let stored = stored?;
             if stored.document.revision() != Some(revision.as_str()) {
                 return Err(StackTextError::Outdated(name.clone()));

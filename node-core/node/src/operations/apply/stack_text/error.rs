@@ -25,6 +25,9 @@ pub(crate) enum StackTextError {
     /// Use the computer that has the file.
     #[error("{0} does not come from a file on this computer")]
     NoFile(Name),
+    /// Remove that computer first.
+    #[error("the home of {name} is {computer}, which is still in this cluster")]
+    HomeIsMember { name: Name, computer: String },
     /// Set `HOME` for the node.
     #[error("the user that runs Covey has no home folder for the files of the stack")]
     NoHome,
