@@ -29,6 +29,13 @@ use crate::{
 /// Interval at which the progress is read; most steps take about a second.
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(400);
 
+/// Habits that an adoption changes.
+const HABITS: [&str; 3] = [
+    "After a reboot, the stack starts only when Covey does: see `covey service --help`.",
+    "After the adoption, use `covey apply` instead of `docker compose up`, which can take the stack down.",
+    "In backup scripts, use `covey restart` instead of `docker compose start`, which can leave a service off.",
+];
+
 /// Lists the stacks of Compose, or adopts one after consent.
 pub(crate) async fn adopt(client: &Client, out: &Out, args: &AdoptArgs) -> CliResult<()> {
     let Some(stack) = &args.stack else { return list(client, out).await };
@@ -134,11 +141,12 @@ pub(super) fn describe(agent: &ImportedAgent) -> Option<String> {
     let (name, adoption) = (&agent.spec.name, agent.adoption.as_ref()?);
     let mut lines = vec![format!("Adoption of {name}:")];
     lines.push(if adoption.is_running {
-        "  Covey copies the data, and then restarts the stack once, on the same images and files."
+        "  Covey takes a snapshot, and then restarts the stack once, on the same images and files."
             .to_owned()
     } else {
         "  The stack does not run now. Covey starts it on its existing data.".to_owned()
     });
+    lines.extend(HABITS.map(|sentence| format!("  {sentence}")));
     lines.extend(adoption.differences.iter().map(|sentence| format!("  {sentence}")));
 
     for (service, files) in &adoption.written_files {
@@ -159,7 +167,7 @@ pub(crate) async fn release(client: &Client, out: &Out, args: &ReleaseArgs) -> C
     let name = &args.name;
     let preview =
         client.request_within(&PreviewRelease { name: name.clone() }, MAX_TIMEOUT).await?;
-    if args.consent.plan || !out.json {
+    if args.consent.plan || !out.json && preview.obstacles.is_empty() {
         out.result(&preview, || describe_release(args, &preview));
     }
     if !may_proceed(out, &args.consent, &preview.obstacles, &format!("Release {name}?"))? {
@@ -175,6 +183,10 @@ pub(crate) async fn release(client: &Client, out: &Out, args: &ReleaseArgs) -> C
 
     let text = format!("{name} is released, and stopped. Start it with:\n  {}", preview.command);
     out.result(&preview, || text);
+    if write_files {
+        out.note("your old files are kept as NAME.before-release-TIME, and may contain passwords");
+    }
+    out.note("you may remove any stopped containers with `before-covey` in their names");
     Ok(())
 }
 
@@ -244,6 +256,9 @@ pub(super) async fn with_progress<T>(
                     let amount = |(done, all)| format!(": {} of {}", size(done), size(all));
                     let amount = progress.bytes.map(amount).unwrap_or_default();
                     out.note(&format!("{}{amount} ...", progress.text));
+                    if tenths == Some(0) {
+                        out.note(&format!("to cancel, run `covey stack cancel {}`", progress.name));
+                    }
                 }
             }
         }

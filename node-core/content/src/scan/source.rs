@@ -72,6 +72,12 @@ impl CopyProgress {
         self.total_bytes.load(Ordering::Relaxed)
     }
 
+    /// Returns `true` after [`Self::cancel`].
+    #[must_use]
+    pub fn is_cancelled(&self) -> bool {
+        self.is_cancelled.load(Ordering::Relaxed)
+    }
+
     /// Makes the scan fail at its next read.
     pub fn cancel(&self) {
         self.is_cancelled.store(true, Ordering::Relaxed);
@@ -81,7 +87,7 @@ impl CopyProgress {
 impl<R: Read> Read for CountedReader<'_, R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let Self(reader, progress) = self;
-        if progress.is_cancelled.load(Ordering::Relaxed) {
+        if progress.is_cancelled() {
             return Err(io::Error::other("the copy was cancelled"));
         }
 

@@ -106,6 +106,9 @@ commands! {
     "stack.progress" stack::progress: GetStackProgress => Vec<StackProgress>,
         Observer Read "Show adoptions and releases" "Show the step of each adoption and release \
         on this computer." ["adopt", "copy"];
+    "stack.cancel" stack::cancel: CancelStackCopy => (),
+        Operator T0 "Cancel an adoption" "Stop the first copy of the data of a stack, which keeps \
+        running as before." ["abort", "copy"];
     "stack.preview_release" stack::preview_release: PreviewRelease => ReleasePreview,
         Operator Read "Preview a release" "List the files that the release of a stack would \
         change, and all that prevents it." ["docker", "compose"];

@@ -4,7 +4,7 @@ use covey_types::Name;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiResult, Control, requests::requests_with};
+use super::{ApiResult, Control, ErrorCode, requests::requests_with};
 pub use crate::{
     operations::apply::stacks::ReleasePreview,
     work::stacks::{StackProgress, StackStep, found::FoundStack},
@@ -29,6 +29,8 @@ requests_with! {
     { pub name: Name }
     /// Lists the effects of the release of a stack, and changes nothing.
     PreviewRelease
+    /// Cancels the first copy of the data of a stack, and with it the adoption or the update.
+    CancelStackCopy
 }
 
 /// Stops a stack, and hands it to Compose, also if the client disconnects.
@@ -76,6 +78,14 @@ pub(super) async fn progress(
     _: GetStackProgress,
 ) -> ApiResult<Vec<StackProgress>> {
     Ok(control.node.parts.stacks.progress())
+}
+
+pub(super) async fn cancel(control: &Control, request: CancelStackCopy) -> ApiResult<()> {
+    if control.node.parts.stacks.cancel_copy(&request.name) {
+        return Ok(());
+    }
+    let reason = format!("this computer is not copying the data of {}", request.name);
+    Err(ErrorCode::BadArguments { reason }.into())
 }
 
 pub(super) async fn preview_release(

@@ -19,7 +19,10 @@ const SLOW_SERVICE: &str = "services:
     stop_grace_period: 2s
 ";
 
-on_each_engine! { stack_runs_once_with_all_its_data_after_each_power_loss }
+on_each_engine! {
+    stack_runs_once_with_all_its_data_after_each_power_loss,
+    undo_and_move_home_lose_nothing_in_a_power_loss
+}
 
 fn stack_runs_once_with_all_its_data_after_each_power_loss(engine: EngineKind) {
     let Some((home, mut desk)) = Household::new(engine) else { return };
@@ -58,6 +61,38 @@ fn stack_runs_once_with_all_its_data_after_each_power_loss(engine: EngineKind) {
         assert_private_files(&desk, "first");
         assert!(!desk.engine.run(&["ps", "-a"]).contains("being-adopted"));
     }
+}
+
+fn undo_and_move_home_lose_nothing_in_a_power_loss(engine: EngineKind) {
+    let Some((home, mut desk)) = Household::new(engine) else { return };
+    let text = NOTES.replace("services:\n", SLOW_SERVICE);
+    let file = start_notes(&home, &desk, &text);
+    let first = desk.site(8080).add_row();
+    let interrupt_and_recover = |desk: &mut Computer, verb, step| {
+        interrupt(desk, verb, step, Duration::from_millis(100));
+        desk.power_on();
+        until("the journal is empty", || journal(desk).is_empty());
+    };
+
+    home.write("notes/compose.yaml", &text.replace("    ports", "    command: [/no]\n    ports"));
+    interrupt_and_recover(&mut desk, "adopt", StackStep::Undoing);
+    assert!(desk.node.agents().is_empty());
+    assert_private_files(&desk, "first");
+
+    home.write("notes/compose.yaml", &text);
+    desk.node.cli_ok(&["adopt", "notes", "--yes"]);
+    let attic = home.pair_second(&desk);
+    desk.node.await_cli(&["move", "notes", "attic"]);
+    desk.node.await_running_on("notes", &attic.node);
+    let second = attic.site(8080).add_row();
+    desk.node.cli_ok(&["stop", "notes"]);
+    interrupt_and_recover(&mut desk, "release", StackStep::Returning);
+    desk.node.await_agent("notes", "is stopped as before", |agent| !agent.should_run);
+
+    desk.node.await_cli(&["release", "notes", "--yes"]);
+    desk.engine.compose(&file, &["up", "-d"]);
+    assert_private_files(&desk, "first");
+    assert_eq!(desk.site(8080).rows(), [first, second].into());
 }
 
 /// Runs a command, and pulls the plug `delay` after the command has reached `step`, or at its end.

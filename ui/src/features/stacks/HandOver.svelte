@@ -1,9 +1,11 @@
 <!-- @component Step of the adoption or release of a stack; empty while there is none. -->
 <script lang="ts">
+  import Button from "$design/Button.svelte";
   import Meter from "$design/Meter.svelte";
   import { bytes } from "$lib/format/number";
   import type { StackProgress } from "$lib/ipc/bindings";
-  import { readStackProgress } from "$lib/state/adoption";
+  import { operatorReason } from "$lib/state/actions";
+  import { cancelCopy, readStackProgress } from "$lib/state/adoption";
   import { repeat } from "$lib/state/repeat";
 
   type Props = {
@@ -28,5 +30,12 @@
   {#if progress.bytes}
     {@const [done, total] = progress.bytes}
     <Meter label="Copied" share={done / total} text="{bytes(done)} of {bytes(total)}" />
+  {/if}
+  {#if progress.step === "copying"}
+    <div>
+      <Button small reason={operatorReason()} onclick={() => cancelCopy(progress.name)}>
+        Cancel the copy
+      </Button>
+    </div>
   {/if}
 {/each}

@@ -22,6 +22,7 @@ const LINES = {
   "stack.apply": `covey apply FILE`,
   "import.start": `covey apply FILE`,
   "stack.list": `covey adopt`,
+  "stack.cancel": `covey stack cancel NAME`,
   "stack.release": `covey release NAME`,
   "stack.save_file": `covey stack save NAME`,
   "stack.service": `covey restart NAME --service SERVICE`,

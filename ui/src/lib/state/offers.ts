@@ -91,6 +91,7 @@ export const OFFERS: readonly Offer[] = [
       "agent.set_updates",
       "stack.service",
       "stack.save_file",
+      "stack.cancel",
       "stack.release",
       "data.set_mount",
       "data.start",

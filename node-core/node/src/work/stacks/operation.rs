@@ -12,7 +12,10 @@ use covey_import::ImportedAgent;
 use covey_types::{Name, alert::Subject};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::{
+    sync::RwLock,
+    time::{Instant, sleep, timeout},
+};
 use ts_rs::TS;
 
 use super::journal::{Journal, JournalEntry};
@@ -59,6 +62,8 @@ pub struct StackProgress {
 pub(crate) struct Stacks {
     pub(super) base: Arc<Base>,
     pub(super) journal: Journal,
+    /// Locks that the requests share which may offer grants to a stack.
+    pub(super) offer_locks: Arc<Mutex<BTreeMap<Name, Arc<RwLock<()>>>>>,
     state: Arc<Mutex<StacksState>>,
 }
 
@@ -74,7 +79,7 @@ struct StacksState {
 pub(crate) struct StackOperation {
     pub(super) stacks: Stacks,
     pub(crate) name: Name,
-    pub(crate) copy: Arc<CopyProgress>,
+    copy: Arc<CopyProgress>,
 }
 
 impl StackStep {
@@ -93,7 +98,8 @@ impl StackStep {
 
 impl Stacks {
     pub(super) fn new(base: &Base, journal: Journal) -> Self {
-        Self { base: Arc::new(base.clone()), journal, state: Arc::default() }
+        let base = Arc::new(base.clone());
+        Self { base, journal, offer_locks: Arc::default(), state: Arc::default() }
     }
 
     /// Begins an operation, unless an earlier one is unfinished.
@@ -106,6 +112,14 @@ impl Stacks {
 
         operation.clear_failure();
         Ok(operation)
+    }
+
+    /// Makes the operation fail that is copying the data of a stack; `false` if there is none.
+    pub(crate) fn cancel_copy(&self, name: &Name) -> bool {
+        let state = self.state.lock();
+        let Some((StackStep::Copying, copy)) = state.running.get(name) else { return false };
+        copy.cancel();
+        true
     }
 
     /// Returns the progress of the running operations.
@@ -148,6 +162,17 @@ impl StackOperation {
     pub(crate) fn enter(&self, step: StackStep) {
         tracing::info!(stack = %self.name, ?step, "hand-over enters a step");
         self.stacks.state.lock().running.insert(self.name.clone(), (step, Arc::clone(&self.copy)));
+    }
+
+    /// Copies the newly granted data, and enters the step `next`, which cannot be cancelled.
+    pub(crate) async fn precopy(&self, next: StackStep) -> io::Result<()> {
+        let result = self.stacks.base.host.precopy(&self.name, Arc::clone(&self.copy)).await;
+        self.enter(if result.is_ok() { next } else { StackStep::Undoing });
+
+        if self.copy.is_cancelled() {
+            return Err(io::Error::other("the copy was cancelled"));
+        }
+        result
     }
 
     /// Replaces the journal entry durably.

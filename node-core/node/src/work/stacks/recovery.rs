@@ -43,7 +43,7 @@ impl StackOperation {
             return Ok(());
         };
         let sentences = format!("{}. {}", problem.text, problem.detail);
-        tracing::warn!(stack = %self.name, reason = %problem.text, "hand-over has failed");
+        tracing::warn!(stack = %self.name, reason = %sentences, "hand-over has failed");
         self.set_failure(problem);
         Err(sentences)
     }
@@ -70,6 +70,9 @@ impl StackOperation {
                 self.take_back(&project, &new_volumes).await?;
                 if was_running {
                     self.resume().await?;
+                } else if self.read(Node::agent).await?.is_some_and(|agent| agent.should_run) {
+                    // The move home has started it.
+                    self.execute(Command::StopAgent { name: self.name.clone() }).await?;
                 }
                 Some(self.undone("released", reason, "It stays under Covey."))
             }
@@ -180,7 +183,9 @@ impl StackOperation {
         let (engine, host) = (ComposeEngine::find().await?, &self.stacks.base.host);
         self.enter(StackStep::Undoing);
         engine.remove_placeholders(project).await?;
-        host.revoke(&self.name).await?;
+        if !new_volumes.is_empty() {
+            host.revoke(&self.name).await?;
+        }
 
         let grants = host.grants(&self.name);
         for volume in new_volumes {

@@ -1,4 +1,4 @@
-//! Background work: unfinished operations, expired containers, and foreign containers.
+//! Background work: unfinished operations, unused grants, and expired and foreign containers.
 
 use std::{sync::Arc, time::Duration};
 
@@ -9,7 +9,7 @@ use covey_core::{
 use covey_host::{ComposeEngine, WriterScope};
 use covey_types::{NodeId, agent::AgentSpec, alert::Subject};
 use futures::future::join_all;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep};
 
 use super::{StackStep, Stacks};
 use crate::base::{Base, ticks::Ticks};
@@ -26,8 +26,14 @@ pub(super) async fn journal(base: Base, stacks: Stacks) {
     let mut ticks = Ticks::new(RETRY_INTERVAL, &base.inputs);
     let mut next_expiry = Instant::now();
     while ticks.next().await {
+        // Only the members know whether a stack was taken over while this computer was off.
+        let names = stacks.journal.names().await;
+        while !names.is_empty() && matches!(base.requests.read(Node::is_settled).await, Ok(false)) {
+            sleep(SEARCH_INTERVAL).await;
+        }
+
         let mut ends = Vec::new();
-        for name in stacks.journal.names().await {
+        for name in names {
             ends.extend(stacks.claim(&name, StackStep::Undoing).map(|it| it.finish(Ok(()))));
         }
         tokio::select! {
@@ -42,6 +48,16 @@ pub(super) async fn journal(base: Base, stacks: Stacks) {
             {
                 tracing::warn!(%error, "a parked container is kept");
             }
+        }
+    }
+}
+
+/// Withdraws the grants that a crash, a failed update or a removal has left, until the node stops.
+pub(super) async fn offers(base: Base, stacks: Stacks) {
+    let mut ticks = Ticks::new(RETRY_INTERVAL, &base.inputs);
+    while ticks.next().await {
+        for name in base.host.agents_with_offers().await {
+            stacks.withdraw_unused_offers(&name).await;
         }
     }
 }

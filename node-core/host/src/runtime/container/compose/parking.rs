@@ -15,6 +15,7 @@ use tokio::time::timeout;
 use super::{
     ComposeEngine, OldContainer, PLACEHOLDER_LABEL,
     description::{field, mounts},
+    switch::PIDS_FENCE,
 };
 use crate::runtime::container::engine::{EngineError, no_response, read};
 
@@ -38,6 +39,8 @@ impl ComposeEngine {
             self.copy(container, containers).await.map_err(io::Error::other)?;
         }
         for container in containers.iter().rev() {
+            // Podman lets Compose, or a boot, start the container again.
+            let _reported_by_the_removal = self.0.stop(&container.id, container.stop_grace).await;
             self.delete(&format!("/containers/{}", container.id)).await?;
         }
         Ok(())
@@ -143,6 +146,8 @@ fn full_copy(description: &Value, essentials: &Value, all: &[OldContainer]) -> V
     host.retain(|key, _| !["Links", "Mounts", "RestartPolicy", "VolumesFrom"].contains(&&**key));
     // Podman reports these under names that it refuses.
     host.remove("Ulimits");
+    let pids = field::<i64>(description, "/HostConfig/PidsLimit") % PIDS_FENCE;
+    host.insert("PidsLimit".to_owned(), pids.into());
     host.extend(field::<Map<String, Value>>(essentials, "/HostConfig"));
 
     let network: String = field(description, "/HostConfig/NetworkMode");

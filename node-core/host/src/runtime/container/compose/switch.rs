@@ -9,10 +9,13 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::{ComposeEngine, description::field};
-use crate::runtime::container::engine::EngineError;
+use crate::runtime::container::engine::{EngineError, NODE_LABEL, no_response};
 
 /// Ending of the name of a container that has made way for the container of Covey.
 pub(crate) const RENAMED_SUFFIX: &str = "-being-adopted";
+/// Addition to the process limit of such a container. Linux refuses limits above 2^22, so the
+/// container cannot start. Docker has no other lock that leaves a container as it is.
+pub(super) const PIDS_FENCE: i64 = 1 << 40;
 
 /// Container of Compose, with all that is needed to bring it back.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,7 +26,7 @@ pub struct OldContainer {
     was_running: bool,
     /// Position in the order of the start; containers of one stage stop together.
     stage: Option<usize>,
-    stop_grace: Duration,
+    pub(super) stop_grace: Duration,
 }
 
 impl OldContainer {
@@ -50,7 +53,7 @@ impl OldContainer {
 }
 
 impl ComposeEngine {
-    /// Stops containers so that no boot starts them again, and frees their names.
+    /// Stops containers so that neither a boot nor Compose starts them again, and frees their names.
     ///
     /// # Errors
     ///
@@ -89,11 +92,14 @@ impl ComposeEngine {
 
     async fn stop_and_rename(&self, container: &OldContainer) -> Result<(), EngineError> {
         self.0.stop(&container.id, container.stop_grace).await?;
+        self.set_fence(container, PIDS_FENCE).await?;
         self.set_name(container, &format!("{}{RENAMED_SUFFIX}", container.name)).await
     }
 
     async fn restore(&self, container: &OldContainer) -> Result<(), EngineError> {
         let (policy, attempts) = &container.restart;
+        self.set_fence(container, 0).await?;
+        self.free_name(&container.name).await?;
         self.set_name(container, &container.name).await?;
         self.set_restart(container, policy, *attempts).await?;
 
@@ -101,6 +107,38 @@ impl ComposeEngine {
             // The engine may still be executing the stop that a crashed node has requested.
             self.0.stop(&container.id, container.stop_grace).await?;
             self.0.start(&container.id).await?;
+        }
+        Ok(())
+    }
+
+    /// Renames an ended container of Covey that still has `name`, as after a boot.
+    async fn free_name(&self, name: &str) -> Result<(), EngineError> {
+        let found = self.0.find_container(name).await?;
+        let ended = found.filter(|it| it.label(NODE_LABEL).is_some() && !it.is_running());
+        let Some(ended) = ended else { return Ok(()) };
+
+        let path = format!("/containers/{0}/rename?name=covey-ended-{0:.12}", ended.id);
+        match self.0.call(Method::POST, &path, None).await {
+            Ok(_) | Err(EngineError::Missing(_)) => Ok(()),
+            // The engine renames no container that it is removing, so a later attempt succeeds.
+            Err(error) => Err(no_response(error)),
+        }
+    }
+
+    /// Sets the process limit of a container to its own limit plus `fence`.
+    async fn set_fence(&self, container: &OldContainer, fence: i64) -> Result<(), EngineError> {
+        // Podman 4 lacks this request.
+        if self.0.podman_version().await?.is_some() {
+            return Ok(());
+        }
+
+        let path = format!("/containers/{}", container.id);
+        let description: Value = self.0.get(&format!("{path}/json")).await?;
+        let present = field::<i64>(&description, "/HostConfig/PidsLimit").max(0);
+        let limit = present % PIDS_FENCE + fence;
+        if limit != present {
+            let body = json!({ "PidsLimit": limit });
+            self.0.call(Method::POST, &format!("{path}/update"), Some(&body)).await?;
         }
         Ok(())
     }

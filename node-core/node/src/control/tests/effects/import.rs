@@ -93,6 +93,7 @@ x-covey: { project: { stopped: true } }";
 pub(super) async fn hand_overs(person: &Person<'_>) {
     assert!(person.run("stack.list", json!({})).await["stacks"].is_array());
 
+    person.expect_error("stack.cancel", json!({ "name": "adder" })).await;
     person.expect_error("stack.preview_release", json!({ "name": "adder" })).await;
     person.expect_error("stack.release", json!({ "name": "adder", "write_files": true })).await;
 

@@ -1,6 +1,6 @@
 //! Steps of an adoption up to the creation of its agent, and the grants of any applied stack.
 
-use std::{io, sync::Arc};
+use std::io;
 
 use covey_host::{ComposeEngine, OldContainer};
 use covey_import::Adoption;
@@ -42,7 +42,7 @@ async fn switch(
     operation.record(&JournalEntry::Copy).await?;
     operation.enter(StackStep::Copying);
     node.parts.host.grant(&spec.name, project).await?;
-    node.parts.host.precopy(&spec.name, Arc::clone(&operation.copy)).await?;
+    operation.precopy(StackStep::Stopping).await?;
 
     // The copy may have taken hours, in which a cron job may have updated the stack.
     let engine = ComposeEngine::find().await?;
@@ -56,7 +56,6 @@ async fn switch(
 
     let containers = OldContainer::list(&containers, project);
     operation.record(&JournalEntry::Switch(containers.clone())).await?;
-    operation.enter(StackStep::Stopping);
     engine.make_way(&containers).await?;
     commands.start_agent(spec.clone(), Some(node.id())).await.map_err(io::Error::other)
 }
@@ -91,15 +90,15 @@ pub(crate) async fn grant(
 
     let operation = node.parts.stacks.begin(name, StackStep::Copying).await?;
     host.grant(name, &project).await?;
-    if old.is_some()
-        && let Err(error) = host.check_in_place(name, &project).await
-    {
-        host.revoke(name).await?;
-        return Err(error);
-    }
+    let copy = async {
+        if old.is_some() {
+            host.check_in_place(name, &project).await?;
+        }
+        host.drop_missing_places(name, &project).await?;
+        operation.precopy(StackStep::Starting).await
+    };
 
-    host.drop_missing_places(name, &project).await?;
-    let result = host.precopy(name, Arc::clone(&operation.copy)).await;
+    let result = copy.await;
     if result.is_err() {
         host.revoke(name).await?;
     }
