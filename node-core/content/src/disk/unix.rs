@@ -82,7 +82,7 @@ pub(crate) fn link(target: &Bytes, place: &Place) -> io::Result<()> {
 
 /// Returns the extended attributes of a file or folder, in the order of their names.
 pub(crate) fn extended_attributes(path: &Path) -> io::Result<Vec<(Bytes, Bytes)>> {
-    if matches!(rustix::fs::llistxattr(path, &mut [0_u8; 0][..]), Ok(0) | Err(Errno::NOTSUP)) {
+    if matches!(rustix::fs::llistxattr_query(path), Ok(0) | Err(Errno::NOTSUP)) {
         return Ok(Vec::new());
     }
     let mut names = vec![0_u8; MAX_ATTRIBUTE_LEN];

@@ -36,7 +36,8 @@ pub(super) fn varied_folder() -> TempDir {
     symlink(OsStr::from_bytes(b"/etc/\xff"), path("bin/link")).unwrap();
     for name in ["bin", "bin-notes"] {
         match setxattr(path(name), "user.origin", b"\0camera", XattrFlags::empty()) {
-            Ok(()) | Err(rustix::io::Errno::NOTSUP) => {}
+            Ok(()) => assert!(!disk::extended_attributes(&path(name)).unwrap().is_empty()),
+            Err(rustix::io::Errno::NOTSUP) => {}
             Err(error) => panic!("{error}"),
         }
     }
