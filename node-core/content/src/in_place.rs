@@ -90,6 +90,18 @@ impl PlaceUpdate<'_> {
         Ok(())
     }
 
+    /// Makes the present files durable, so that a power cut alters only those that are written.
+    ///
+    /// # Errors
+    ///
+    /// See [`ContentError`].
+    pub fn sync(&self) -> Result<(), ContentError> {
+        for place in self.written_places()? {
+            self.files.operate(place, PlaceOperation::Sync)?;
+        }
+        Ok(())
+    }
+
     /// Writes the differences durably. Calls `proceed` before each step, and stops at its error.
     ///
     /// # Errors
@@ -290,7 +302,10 @@ impl PlaceWriter<'_> {
                     && old.attributes.mode == attributes.mode
                     && old.attributes.extended == attributes.extended
             });
-            attributes.mode &= !Attributes::SET_ID_BITS | same.map_or(0, |old| old.attributes.mode);
+            if same.is_none() {
+                attributes.mode &= !Attributes::SET_ID_BITS;
+                attributes.extended.retain(|(name, _)| name.0 != Attributes::CAPABILITY);
+            }
         }
         attributes
     }

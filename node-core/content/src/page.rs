@@ -135,6 +135,8 @@ pub(crate) enum ReferenceKind {
 impl Attributes {
     /// Setuid and setgid bits of a mode.
     pub(crate) const SET_ID_BITS: u32 = 0o6000;
+    /// Name of the extended attribute with the capabilities of a program.
+    pub(crate) const CAPABILITY: &[u8] = b"security.capability";
 }
 
 impl Page {

@@ -88,6 +88,44 @@ fn snapshot_confers_no_privileges_and_changes_no_other_hard_link() {
 }
 
 #[test]
+fn program_with_a_wider_mode_loses_its_capabilities() {
+    let computer = Computer::new();
+    let program = computer.path("home/db/run");
+    fs::write(&program, "forged").unwrap();
+    let capability = [0x0200_0001_u32, 1 << 7, 0, 0, 0].map(u32::to_le_bytes).concat();
+    let flags = rustix::fs::XattrFlags::empty();
+    if rustix::fs::setxattr(&program, Attributes::CAPABILITY, &capability, flags).is_err() {
+        return println!("SKIPPED: file capabilities need root");
+    }
+    let mut entry = file("mounts/db/run", None);
+    entry.attributes.extended = crate::disk::extended_attributes(&program).unwrap();
+    assert_eq!(entry.attributes.extended.len(), 1);
+
+    computer.update(in_place(vec![entry]), &|| Ok(())).unwrap();
+
+    assert_eq!(crate::disk::extended_attributes(&program).unwrap(), []);
+}
+
+#[test]
+fn disk_that_is_mounted_during_the_write_is_not_entered() {
+    let computer = Computer::new();
+    let run = |script| {
+        let mut shell = std::process::Command::new("sh");
+        shell.args(["-c", script]).current_dir(computer.path("")).output()
+    };
+    let mount = || run("mountpoint home/db/sub || mount --bind secret/sub home/db/sub").map(drop);
+    let entries = in_place(vec![folder("mounts/db/sub"), file("mounts/db/sub/new", None)]);
+
+    let result = computer.update(entries, &mount);
+
+    if !run("umount -l home/db/sub").unwrap().status.success() {
+        return println!("SKIPPED: a mount needs root");
+    }
+    assert!(result.unwrap_err().to_string().contains("was mounted"));
+    computer.assert_secret_is_intact();
+}
+
+#[test]
 fn file_that_is_swapped_in_for_a_folder_gets_no_privileges() {
     let computer = Computer::new();
     let path = computer.path("home/db/new");

@@ -48,13 +48,11 @@ pub(crate) fn perform(
             return Ok((Response::Probed(probe::probe(root, &path, max_files)?), None));
         }
         OutsideRequest::OpenToRead(path) => {
-            let entry = entry_below(root, &probe::resolve(root, &path)?);
+            let entry = entry_below(root, &path);
             unless_vanished(entry.and_then(|entry| disk::open_file(&entry)))?
         }
         OutsideRequest::OpenToWrite(path) => {
-            let folder = probe::resolve(root, path.parent().unwrap_or(&path))?;
-            let entry = entry_below(root, &folder.join(path.file_name().unwrap_or_default()))?;
-            Some(change::open_or_create(&entry)?)
+            Some(change::open_or_create(&entry_below(root, &path)?)?)
         }
         OutsideRequest::CreateFolder(path) => change::create_folders(root, &path).map(|()| None)?,
     };
@@ -97,6 +95,26 @@ impl<'a> OpenPlace<'a> {
             return Err(ErrorKind::CrossesDevices.into());
         }
         Ok(Place { path: self.place.on_disk(path), ..entry })
+    }
+
+    /// Refuses an entry on a file system that was mounted after the place was located. Linux before
+    /// 5.8 reports no mount ids.
+    #[cfg(target_os = "linux")]
+    pub(super) fn check_same_mount(&self, entry: &Place) -> io::Result<()> {
+        use rustix::fs::{AtFlags, StatxFlags, statx};
+
+        let mount_of = |folder, name: &Path| {
+            let flags = AtFlags::SYMLINK_NOFOLLOW | AtFlags::NO_AUTOMOUNT;
+            statx(folder, name, flags, StatxFlags::MNT_ID).ok().map(|stat| stat.stx_mnt_id)
+        };
+        let (parent, itself) = (entry.parent.as_fd(), Path::new("."));
+        let mount = mount_of(parent, &entry.name).or_else(|| mount_of(parent, itself));
+
+        let is_folder = self.place.probe.kind == PathKind::Folder;
+        if is_folder && mount != mount_of(self.folder.as_fd(), itself) {
+            return Err(io::Error::other("another disk was mounted there meanwhile"));
+        }
+        Ok(())
     }
 
     fn perform(

@@ -43,6 +43,9 @@ pub(super) fn apply(
     }
 
     let entry = open.entry(path)?;
+    #[cfg(target_os = "linux")]
+    open.check_same_mount(&entry)?;
+
     match change {
         EntryChange::Patch(saved) => return open_to_patch(&entry, saved),
         EntryChange::CreateFile => return make_way(&entry).and_then(|()| create(&entry)).map(Some),
@@ -81,7 +84,11 @@ pub(super) fn open_or_create(entry: &Place) -> io::Result<File> {
         if stat.kind != StatKind::File {
             return Err(io::Error::other("it is a link, or no regular file"));
         }
-        return open_name(&*entry.parent, &entry.name, OFlags::WRONLY);
+        let file = open_name(&*entry.parent, &entry.name, OFlags::WRONLY)?;
+        if stat_of(&file)?.inode.is_some_and(|inode| inode.links > 1) {
+            return Err(io::Error::other("it has another hard link, which would change too"));
+        }
+        return Ok(file);
     }
 
     let file = create(entry)?;
@@ -205,6 +212,12 @@ fn set_extended(
     let is_plain = |(name, _): &&(Bytes, Bytes)| {
         !name.0.starts_with(b"security.") && !name.0.starts_with(b"trusted.")
     };
+
+    // Any `chown` clears the capabilities, without the right that their removal needs.
+    let is_capability = |(name, _): &(Bytes, Bytes)| name.0 == Attributes::CAPABILITY;
+    if present.iter().any(is_capability) && !desired.iter().any(is_capability) {
+        fchown(file, None, None)?;
+    }
 
     for (name, _) in present.iter().filter(is_plain).filter(|pair| !desired.contains(pair)) {
         if_supported(rustix::fs::fremovexattr(file, &*name.0).map_err(io::Error::from))?;
