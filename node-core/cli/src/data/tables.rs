@@ -97,6 +97,11 @@ pub(super) fn summary(data: &DataHistory, names: &NodeNameTable, now: Wall) -> S
 pub(super) fn remarks(data: &DataHistory, names: &NodeNameTable) -> Vec<String> {
     let name = &data.name;
     let wait = data.wait.iter().map(|wait| {
+        let holder = names.of(wait.holder);
+        if wait.needs_holder {
+            return format!("{name} waits for {holder}: no reachable computer has its files.");
+        }
+
         let empty_start =
             || format!(" `covey data accept-loss {name}` starts it without any files.");
         let offer = wait.offer.as_ref().map_or_else(empty_start, |offer| {
@@ -106,13 +111,14 @@ pub(super) fn remarks(data: &DataHistory, names: &NodeNameTable) -> Vec<String> 
                 text::format_time(offer.taken)
             )
         });
-        format!("{name} waits for {}.{offer}", names.of(wait.holder))
+        format!("{name} waits for {holder}.{offer}")
     });
     let is_conflict = |snapshot: &&SnapshotView| snapshot.standing == SnapshotStanding::Conflict;
     let conflicts = data.snapshots.iter().filter(is_conflict).map(|snapshot| {
         let since = snapshot.since.map(|since| format!("from {} ", text::format_time(since)));
         format!(
-            "{name} continues without its changes on {} {}until {}: `covey data diff {name} {}`.",
+            "{name} continues without its changes on {} {}until {}: `covey data diff {name} {}`.\n\
+             In place of `diff`, `restore` continues with those changes, and `discard` deletes them.",
             names.of(snapshot.node),
             since.unwrap_or_default(),
             text::format_time(snapshot.taken),
@@ -203,5 +209,28 @@ pub(crate) fn size(bytes: u64) -> String {
         kib @ 0..10_240 => format!("{kib} KiB"),
         kib @ 10_240..10_485_760 => format!("{} MiB", kib >> 10),
         kib => format!("{} GiB", kib >> 20),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn empty_start_is_offered_only_if_it_is_possible() {
+        for needs_holder in [false, true] {
+            let data = DataHistory {
+                name: Name::new("wiki").unwrap(),
+                has_agent: true,
+                snapshots: Vec::new(),
+                silent: Vec::new(),
+                wait: Some(DataWaitView { holder: NodeId([1; 32]), offer: None, needs_holder }),
+                risk: None,
+            };
+
+            let text = remarks(&data, &NodeNameTable::default()).concat();
+
+            assert_eq!(text.contains("accept-loss"), !needs_holder, "{text}");
+        }
     }
 }

@@ -387,8 +387,11 @@ impl DataService {
                 }
                 Some(Loss::Unseen) | None => has_lasted(local.waiting_since, Self::COPY_GRACE),
             };
-            status.wait = is_wait_overdue
-                .then(|| DataWait { holder, offer: lineage.written_head().cloned() });
+            status.wait = is_wait_overdue.then(|| DataWait {
+                holder,
+                offer: lineage.written_head().cloned(),
+                needs_holder: lineage.needs_originals(),
+            });
         }
         Some(status)
     }

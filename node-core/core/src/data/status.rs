@@ -40,6 +40,8 @@ pub struct DataConflict {
     pub nodes: Vec<NodeId>,
     /// `true` if the changes are the last seconds of a crashed computer.
     pub is_minor: bool,
+    /// `true` if a person has set the changes aside by a rollback.
+    pub is_undone: bool,
 }
 
 /// Wait of an agent for the node that may have its newest data.
@@ -48,6 +50,8 @@ pub struct DataWait {
     pub holder: NodeId,
     /// Snapshot from which the agent starts if a person accepts the loss; `None` for an empty folder.
     pub offer: Option<DataSnapshot>,
+    /// `true` if the loss cannot be accepted, because no present member has a copy of the original folders.
+    pub needs_holder: bool,
 }
 
 /// Danger to the data of an agent.
@@ -77,7 +81,10 @@ impl DataStatus {
             let is_minor = snapshot.cause == SnapshotCause::Crashed
                 && is_one_change
                 && snapshot.trial.is_none();
-            DataConflict { snapshot: snapshot.clone(), nodes: with_nodes(snapshot).nodes, is_minor }
+            let is_undone =
+                lineage.head().is_some_and(|it| it.precedence.undone.contains(&snapshot.change));
+            let StoredSnapshot { snapshot, nodes } = with_nodes(snapshot);
+            DataConflict { snapshot, nodes, is_minor, is_undone }
         };
         Self {
             newest: lineage.head().map(with_nodes),

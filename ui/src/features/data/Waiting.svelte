@@ -35,14 +35,18 @@
     The newest data of {name} may be on {holder} only. When that computer is back, {name} starts by itself,
     and nothing is lost.
   </p>
-  <Confirm
-    action="Start without {holder}"
-    sentence="{name} continues without {loss}. If {holder} returns, its files are kept as a conflict."
-    keep="Keep waiting"
-    {reason}
-    line={commandLineOf("data.accept_loss", name)}
-    onconfirm={() => acceptLoss(name)}>{label}</Confirm
-  >
+  {#if wait.needs_holder}
+    <p>No reachable computer has a copy of its files, so {name} can't start without {holder}.</p>
+  {:else}
+    <Confirm
+      action="Start without {holder}"
+      sentence="{name} continues without {loss}. If {holder} returns, its files are kept as a conflict."
+      keep="Keep waiting"
+      {reason}
+      line={commandLineOf("data.accept_loss", name)}
+      onconfirm={() => acceptLoss(name)}>{label}</Confirm
+    >
+  {/if}
 </Section>
 
 <style>

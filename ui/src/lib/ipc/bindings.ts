@@ -489,7 +489,12 @@ runtime: Runtime,
  * Ports: `http://NAME.localhost`, with the port of the panel, leads to the first HTTP port,
  * and `localhost:NUMBER` to a TCP port.
  */
-ports: Array<Port>, capabilities: Array<string>, restart: RestartRule, 
+ports: Array<Port>, 
+/**
+ * Numbers among them that only root could open at `localhost`, because another node runs the
+ * stack.
+ */
+remote_ports?: Array<number>, capabilities: Array<string>, restart: RestartRule, 
 /**
  * Stop timeout in effect, in milliseconds.
  */
@@ -1705,6 +1710,11 @@ export type CancelSession = { session: number,
 reason?: string, };
 
 /**
+ * Cancels the first copy of the data of a stack, and with it the adoption or the update.
+ */
+export type CancelStackCopy = { name: string, };
+
+/**
  * Cancels tasks of this node; with the role `operator`, also tasks of other nodes.
  */
 export type CancelTasks = { 
@@ -2372,7 +2382,11 @@ holder: string,
 /**
  * Snapshot from which the agent can start without that node; `None` for an empty folder.
  */
-offer: SnapshotOffer | null, };
+offer: SnapshotOffer | null, 
+/**
+ * `true` if the agent cannot start without that node, not even with an empty folder.
+ */
+needs_holder: boolean, };
 
 /**
  * Result of reading the answer to a question.
@@ -2578,7 +2592,7 @@ folder: string, };
 /**
  * Text with which a draft begins.
  */
-export type DraftBase = { "kind": "empty" } | { "kind": "stored", revision: string, } | { "kind": "file" };
+export type DraftBase = { "kind": "empty" } | { "kind": "stored", revision: string, } | { "kind": "file" } | { "kind": "new_home", revision: string, };
 
 /**
  * Drains a node: hands its agents over to other nodes.
@@ -4254,7 +4268,11 @@ missing_secrets: Array<string>,
 /**
  * Places of the agent whose files the export does not have.
  */
-unprotected: Array<UnprotectedPlace>, };
+unprotected: Array<UnprotectedPlace>, 
+/**
+ * Sentences on the folders and the compose text of a stack.
+ */
+notes: Array<string>, };
 
 /**
  * Schedule of a file. Its work is either a job or a task.
@@ -5927,7 +5945,8 @@ snapshot: number | null,
  */
 has_second_copy: boolean, 
 /**
- * Time of the newest snapshot with the mount that a reachable computer has exported.
+ * Time of the newest snapshot with the mount that a reachable computer has exported. The
+ * export may have been deleted since.
  */
 backup: number | null, };
 
@@ -7269,8 +7288,7 @@ export type ProgramPolicy = "own" | "cluster" | "confined";
  * - `limits.memory_mib` and `limits.cpu_percent` apply to each service without a limit of its own.
  *   `limits.start_ms` and `limits.stop_ms` bound the start and the stop of the whole project.
  * - A service that exits restarts alone, after `restart.backoff_ms` and then after growing delays.
- *   The project fails once a service has kept exiting for `limits.start_ms`; a run of
- *   `restart.window_ms` ends that count.
+ *   A run of `restart.window_ms` resets the delay.
  */
 export type Project = { 
 /**
@@ -11166,7 +11184,11 @@ left_out: LeftOutPaths,
 /**
  * Places of the agent that the snapshot does not include; empty for a single path.
  */
-unprotected: Array<UnprotectedPlace>, };
+unprotected: Array<UnprotectedPlace>, 
+/**
+ * Sentences on the compose text and the secret files of an exported stack.
+ */
+notes: Array<string>, };
 
 /**
  * Write to a variable.
@@ -11205,6 +11227,7 @@ export type Commands = {
   "stack.save_file": { args: SaveStackFile; reply: null };
   "stack.list": { args: ListFoundStacks; reply: FoundStacks };
   "stack.progress": { args: GetStackProgress; reply: Array<StackProgress> };
+  "stack.cancel": { args: CancelStackCopy; reply: null };
   "stack.preview_release": { args: PreviewRelease; reply: ReleasePreview };
   "stack.release": { args: ReleaseStack; reply: ReleaseOutcome };
   "cluster.export": { args: ExportCluster; reply: ClusterFile };
@@ -11508,6 +11531,7 @@ export const COMMANDS = [
   {"description":"Overwrite the compose and environment files of a stack with the text that runs.","keywords":["yaml","write","compose"],"name":"stack.save_file","role":"operator","tier":"t1","title":"Save a stack to its file"},
   {"description":"List the stacks that Docker Compose runs on each computer, and that Covey can adopt.","keywords":["adopt","docker","compose"],"name":"stack.list","role":"operator","tier":"read","title":"List the stacks of Compose"},
   {"description":"Show the step of each adoption and release on this computer.","keywords":["adopt","copy"],"name":"stack.progress","role":"observer","tier":"read","title":"Show adoptions and releases"},
+  {"description":"Stop the first copy of the data of a stack, which keeps running as before.","keywords":["abort","copy"],"name":"stack.cancel","role":"operator","tier":"t0","title":"Cancel an adoption"},
   {"description":"List the files that the release of a stack would change, and all that prevents it.","keywords":["docker","compose"],"name":"stack.preview_release","role":"operator","tier":"read","title":"Preview a release"},
   {"description":"Stop a stack, and leave its data and images ready for Docker Compose.","keywords":["docker","compose","leave","unadopt"],"name":"stack.release","role":"operator","tier":"t1","title":"Release a stack"},
   {"description":"Describe all agents and schedules as a compose file.","keywords":["save","git","yaml","apply"],"name":"cluster.export","role":"observer","tier":"read","title":"Export agents and schedules"},

@@ -60,7 +60,7 @@ impl Node {
             };
         let holder = name_of(wait.holder, nodes);
         let offer_time = wait.offer.as_ref().map(|offer| offer.taken);
-        let remedy = if Lineage::of(name, self.local_view()).needs_originals() {
+        let remedy = if wait.needs_holder {
             Remedy::view_node(wait.holder, &holder)
         } else {
             Remedy::accept_loss(name, &holder, target.as_deref(), offer_time)
@@ -351,9 +351,12 @@ fn conflict_problem(
 ) -> Option<ProblemView> {
     let worst = conflicts
         .iter()
-        .max_by_key(|conflict_side| (!conflict_side.is_minor, conflict_side.snapshot.taken))?;
+        .max_by_key(|side| (!side.is_minor && !side.is_undone, side.snapshot.taken))?;
     let node = name_of(worst.snapshot.node, nodes);
-    let problem = if worst.is_minor {
+    let problem = if worst.is_undone {
+        let text = format!("You undid an update of {name}; its newer data is set aside");
+        agent_problem(ProblemKind::DataConflict, name, text).quiet()
+    } else if worst.is_minor {
         let text = format!("{name} continued without its last seconds on {node}");
         agent_problem(ProblemKind::DataConflict, name, text).quiet()
     } else if worst.snapshot.trial.is_some() {

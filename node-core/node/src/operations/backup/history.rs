@@ -198,6 +198,7 @@ impl History {
         let wait = local_data.status.wait.as_ref().map(|wait| DataWaitView {
             holder: wait.holder,
             offer: wait.offer.as_ref().and_then(offer),
+            needs_holder: wait.needs_holder,
         });
         // Report no risk while the agent waits, because the latest changes are then on the absent
         // holder.

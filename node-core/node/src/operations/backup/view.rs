@@ -80,6 +80,9 @@ pub struct DataWaitView {
     pub holder: NodeId,
     /// Snapshot from which the agent can start without that node; `None` for an empty folder.
     pub offer: Option<SnapshotOffer>,
+    /// `true` if the agent cannot start without that node, not even with an empty folder.
+    #[serde(default)]
+    pub needs_holder: bool,
 }
 
 /// Snapshot from which a waiting agent can start.
@@ -177,6 +180,8 @@ pub struct WrittenSnapshot {
     pub left_out: LeftOutPaths,
     /// Places of the agent that the snapshot does not include; empty for a single path.
     pub unprotected: Vec<UnprotectedPlace>,
+    /// Sentences on the compose text and the secret files of an exported stack.
+    pub notes: Vec<String>,
 }
 
 /// Paths that a download lacks.
@@ -198,4 +203,6 @@ pub struct ImportedData {
     pub missing_secrets: Vec<SecretName>,
     /// Places of the agent whose files the export does not have.
     pub unprotected: Vec<UnprotectedPlace>,
+    /// Sentences on the folders and the compose text of a stack.
+    pub notes: Vec<String>,
 }
