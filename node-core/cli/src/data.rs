@@ -80,11 +80,11 @@ pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult
 /// End of the confirmation of a command that replaces files.
 const HISTORY_NOTE: &str = "the former files stay in the history";
 
-/// Tells people that the new files of a stopped agent are not in its folder yet.
+/// Tells people that a stopped agent has not begun to use its new files.
 async fn note_stopped_agent(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     let agents = client.request(&ListAgents {}).await?;
     if !out.json && agents.iter().any(|agent| agent.id == *name && !agent.should_run) {
-        out.line(&format!("{name} is stopped; the files appear in its folder at its next start"));
+        out.line(&format!("{name} is stopped, and uses the files from its next start on"));
     }
     Ok(())
 }
@@ -223,13 +223,16 @@ async fn export(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> 
         let request = ExportData { name: name.clone(), folder: folder.clone() };
         match client.request_within(&request, MAX_TIMEOUT).await {
             Ok(result) if out.json => out.json_line(&result),
-            Ok(result) => out.line(&format!(
-                "exported {name} to {}: {} from {}{}",
-                result.folder,
-                files_and_size(&result.snapshot),
-                snapshot_label(&result.snapshot),
-                without(&result.unprotected)
-            )),
+            Ok(result) => {
+                out.line(&format!(
+                    "exported {name} to {}: {} from {}{}",
+                    result.folder,
+                    files_and_size(&result.snapshot),
+                    snapshot_label(&result.snapshot),
+                    without(&result.unprotected)
+                ));
+                result.notes.iter().for_each(|note| out.note(note));
+            }
             Err(error) => {
                 out.error(&error);
                 is_complete = false;
@@ -276,6 +279,7 @@ async fn import(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> 
         lines.collect::<Vec<_>>().join("\n")
     });
     for agent in &imported_agents {
+        agent.notes.iter().for_each(|note| out.note(note));
         for secret in &agent.missing_secrets {
             out.note(&format!("{} needs a secret: `covey secret set {secret}`", agent.name));
         }

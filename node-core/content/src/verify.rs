@@ -7,7 +7,8 @@ use covey_types::{ContentId, content::ObjectId};
 use crate::{
     ContentError, ContentStore, disk,
     index::Class,
-    page::{Page, Reference, ReferenceKind},
+    page::{Entry, Page, Reference, ReferenceKind},
+    path::TreePath,
 };
 
 /// Kept tree that lacks an object.
@@ -26,6 +27,26 @@ impl ContentStore {
     /// [`ContentError::Corrupt`] if an object is no page, and I/O errors.
     pub fn verify(&self, id: ContentId) -> Result<Vec<ObjectId>, ContentError> {
         self.damaged_below(vec![Reference::root(id)])
+    }
+
+    /// Does the same as [`verify`](Self::verify) for those parts of files that the tree `known` lacks.
+    ///
+    /// # Errors
+    ///
+    /// [`ContentError::Missing`] if a page is not here, and I/O errors.
+    pub fn verify_changes(
+        &self,
+        known: ContentId,
+        id: ContentId,
+    ) -> Result<Vec<ObjectId>, ContentError> {
+        let mut added = Vec::new();
+        self.visit_differences([known, id], &TreePath::default(), |_, old, new| {
+            let old: BTreeSet<_> = old.into_iter().flat_map(Entry::references).collect();
+            added
+                .extend(new.into_iter().flat_map(Entry::references).filter(|it| !old.contains(it)));
+            Ok(())
+        })?;
+        self.damaged_below(added)
     }
 
     /// Returns the objects of all kept trees, each once.

@@ -8,7 +8,10 @@ use covey_cluster::{
     until,
 };
 
-on_each_engine! { restore_writes_in_place_and_a_missing_disk_starts_nothing }
+on_each_engine! {
+    restore_writes_in_place_and_a_missing_disk_starts_nothing,
+    restore_brings_a_deleted_volume_back,
+}
 
 const FILE: &str = "
 services:
@@ -53,6 +56,10 @@ fn restore_writes_in_place_and_a_missing_disk_starts_nothing(engine: EngineKind)
     plug_in();
     assert_eq!(site.rows(), [row].into());
 
+    run(&format!("rm -r ada/wiki/data ada/wiki/note; {restore}"));
+    assert_eq!(site.rows(), [row].into());
+    let original = describe();
+
     let ruin = "rm /data/rows; echo ruined > /www/note; exit 1";
     home.registry.publish_version("web:2", Image::Busybox, "2", ruin);
     home.write("ada/wiki/compose.yaml", &FILE.replace("web:1", "web:2"));
@@ -68,6 +75,28 @@ fn restore_writes_in_place_and_a_missing_disk_starts_nothing(engine: EngineKind)
     node.cli_ok(&["rm", "wiki", "--force"]);
     run("mv ada/wiki/moved ada/wiki/data");
     assert_eq!(describe(), original);
+}
+
+fn restore_brings_a_deleted_volume_back(engine: EngineKind) {
+    let Some((home, desk)) = Household::new(engine) else { return };
+    let (node, site) = (&desk.node, desk.site(8080));
+    let file = write_stack(&home, &desk);
+    home.write("ada/wiki/compose.yaml", &(FILE.replace("./data", "db") + "volumes: { db: {} }"));
+    desk.engine.compose(&file, &["up", "-d"]);
+    let row = site.add_row();
+    node.cli_ok(&["adopt", "wiki", "--yes"]);
+    let snapshot = stop(&desk);
+
+    // The parked containers keep the volume in use.
+    desk.engine.compose(&file, &["-p", "wiki-before-covey", "down"]);
+    desk.engine.compose(&file, &["down", "-v"]);
+    shell(&home, &desk, "covey restart wiki || true");
+    until("a problem names the volume", || {
+        shell(&home, &desk, "covey status || true").contains("wiki_db is missing")
+    });
+    node.cli_ok(&["data", "restore", "wiki", &snapshot]);
+
+    assert_eq!(site.rows(), [row].into());
 }
 
 #[test]

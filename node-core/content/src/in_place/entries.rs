@@ -137,7 +137,7 @@ impl ContentStore {
 
     /// Passes each path at or below `scope` in which two trees differ to `visitor`, with the entries
     /// of both. Leaves that the trees share are not read.
-    pub(super) fn visit_differences(
+    pub(crate) fn visit_differences(
         &self,
         [old, new]: [ContentId; 2],
         scope: &TreePath,

@@ -7,59 +7,46 @@ use covey_types::ContentId;
 use super::{PlaceUpdate, entries::EntryCursor};
 use crate::{
     ContentError, ContentStore,
-    builder::TreeBuilder,
-    index::Class,
-    page::{Attributes, Entry, EntryKind, FileContent},
-    path::{Bytes, PathCheck, TreePath},
+    page::{Entry, EntryKind, FileContent},
+    path::{Bytes, TreePath},
 };
 
 impl PlaceUpdate<'_> {
-    /// Returns a tree of the files that this update would lose: those that stem neither from the
-    /// target, nor from the tree `abandoned`, which was being written. `None` if there are none.
+    /// Returns `true` if this update would undo a change that no interrupted write between the
+    /// target and the tree `other` explains.
     ///
     /// # Errors
     ///
     /// See [`ContentError`].
-    pub fn foreign_files(&self, abandoned: ContentId) -> Result<Option<ContentId>, ContentError> {
-        let top = TreePath::default();
-        let mut abandoned = EntryCursor::around(self.store, abandoned, &top)?;
-        let mut tree = TreeBuilder::new(self.store, Class::Data);
-        let mut check = PathCheck::default();
+    pub fn has_foreign_changes(&self, other: ContentId) -> Result<bool, ContentError> {
+        let (top, trees) = (TreePath::default(), [self.present, self.target]);
+        let mut other = EntryCursor::around(self.store, other, &top)?;
+        let mut is_found = false;
 
-        self.store.visit_differences(
-            [self.present, self.target],
-            &top,
-            |path, present, target| {
-                let is_written = self.places.iter().any(|place| place.may_write(path));
-                let Some(present) = present.filter(|_| is_written) else { return Ok(()) };
-                if self.stems_from(present, [target, abandoned.take(path)?.as_ref()]) {
-                    return Ok(());
-                }
-
-                let attributes = Attributes { mode: 0o600, ..Attributes::default() };
-                let folders = check.missing_folders(path).into_iter().map(Entry::folder);
-                for entry in folders.chain([Entry { attributes, ..present.clone() }]) {
-                    check.admit(&entry.path, entry.kind == EntryKind::Folder)?;
-                    tree.push(entry, None)?;
-                }
-                Ok(())
-            },
-        )?;
-
-        let (stored, _) = tree.finish(self.store.root(self.present)?.agent, None)?;
-        Ok((stored.files > 0).then_some(stored.content))
+        self.store.visit_differences(trees, &top, |path, present, target| {
+            if !is_found && self.places.iter().any(|place| place.may_write(path)) {
+                is_found = !self.stems_from(present, [target, other.take(path)?.as_ref()]);
+            }
+            Ok(())
+        })?;
+        Ok(is_found)
     }
 
-    fn stems_from(&self, entry: &Entry, sources: [Option<&Entry>; 2]) -> bool {
+    fn stems_from(&self, entry: Option<&Entry>, sources: [Option<&Entry>; 2]) -> bool {
+        let is_written = sources.first() != sources.last();
+        let Some(entry) = entry else { return is_written };
+
         let contents = sources.map(|source| source.and_then(Entry::content));
-        let is_torn = |content| {
-            contents.iter().any(Option::is_some)
-                && self.is_mixture(content, contents).unwrap_or(false)
+        let is_known = |content| {
+            contents.contains(&Some(content))
+                || is_written
+                    && contents.iter().any(Option::is_some)
+                    && self.is_mixture(content, contents).unwrap_or(false)
         };
 
         entry.kind == EntryKind::Folder
             || sources.iter().flatten().any(|source| source.kind == entry.kind)
-            || entry.content().is_some_and(is_torn)
+            || entry.content().is_some_and(is_known)
     }
 
     /// Returns `true` if each byte of a file is zero, or that of a source at the same offset. A

@@ -14,7 +14,7 @@ use tokio::sync::oneshot;
 use super::Host;
 use crate::{
     node_api::FetchError,
-    runtime::{process::tree, table::InstanceLookup},
+    runtime::{container::places::recreate_volume, process::tree, table::InstanceLookup},
 };
 
 impl Host {
@@ -66,7 +66,11 @@ impl Host {
                 return host.report_data(&name, DataOutcome::ReplacementStep { id, failure }).await;
             }
             DataOperation::AbandonReplacement(id) => {
-                host.update_catalog(agent, move |catalog| catalog.abandon_replacement(id)).await
+                let abandon = host.on_disk(move |folders| {
+                    let result = folders.unstage(&agent);
+                    folders.update(&agent, |catalog| catalog.abandon_replacement(id)).and(result)
+                });
+                abandon.await
             }
             DataOperation::RecordHolder(holder) => {
                 host.update_catalog(agent, |catalog| catalog.record_holder(holder)).await
@@ -175,21 +179,45 @@ impl Host {
     }
 
     async fn prepare_replacement(&self, name: Name, replacement: Replacement) -> io::Result<()> {
-        let Replacement { id, content, sources, .. } = replacement;
+        let Replacement { id, content, sources, .. } = replacement.clone();
         let host = &self.inner;
         let _guard = host.programs.folders.guard();
 
         let agent = name.clone();
         host.on_disk(move |folders| folders.check_replaceable(&agent)).await?;
-        host.on_disk(move |folders| folders.verify(content)).await?;
+        let agent = name.clone();
+        host.on_disk(move |folders| folders.verify(&agent, content)).await?;
         let result = host.programs.agent_api.fetch(content, sources).await;
         if matches!(result, Err(FetchError::Unavailable(_))) {
             return Err(io::Error::other("the new files are damaged, or on no reachable computer"));
         }
         result.map_err(|error| io::Error::other(error.to_string()))?;
 
+        self.recover_deleted_places(&name).await?;
+        let agent = name.clone();
+        let staging = host.on_disk(move |folders| folders.stage_replacement(&agent, &replacement));
+        if let Err(error) = staging.await {
+            tracing::debug!(agent = %name, %error, "new files are staged only after the stop");
+        }
+
         let stage = ReplacementStage::Prepared { id, content };
         host.update_catalog(name, move |catalog| catalog.replacement = Some(stage)).await
+    }
+
+    /// Brings deleted places back, without which the snapshot before a replacement would fail.
+    async fn recover_deleted_places(&self, name: &Name) -> io::Result<()> {
+        let agent = name.clone();
+        let deleted = self.inner.on_disk(move |folders| folders.recover_deleted(&agent)).await?;
+        for grant in &deleted {
+            recreate_volume(grant).await?;
+        }
+
+        let folder = self.catalog(name).folder.clone();
+        if let Some(folder) = folder.filter(|folder| folder.is_open() && !deleted.is_empty()) {
+            let outcome = self.close_folder(name, folder.holder).await?;
+            self.inner.report_data(name, outcome).await;
+        }
+        Ok(())
     }
 
     async fn apply_replacement(

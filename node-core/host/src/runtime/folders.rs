@@ -37,8 +37,8 @@ use covey_types::{
 };
 use parking_lot::{Mutex, RwLock};
 
-pub use self::places::PlaceGrant;
 use self::places::{FolderRequest, crash_point};
+pub use self::places::{GrantNeed, PlaceGrant};
 pub(crate) use self::{
     access::{FileOwners, ProxySource},
     places::{ContainerCheck, data_sources},
@@ -263,6 +263,7 @@ impl DataFolders {
                 result?;
             }
         } else {
+            self.check_unedited(name)?;
             self.replace_folder(name, folder, request, open)?;
         }
         self.unstash(name, start.set)?;
@@ -279,7 +280,6 @@ impl DataFolders {
     ) -> io::Result<()> {
         let FolderRequest { start, exclude, owners } = request;
         let (agent_entry, path) = (self.agent_entry(name), self.agent_path(name));
-        self.check_unedited(name)?;
         self.check_replaceable(name)?;
 
         let _guard = self.guard();
@@ -410,19 +410,26 @@ impl DataFolders {
         }
         let needed_bytes =
             if staged_path.is_dir() || self.has_grants(name) { 0 } else { files.size };
+        self.stage_with_room(name, files.content, needed_bytes)
+    }
+
+    /// Stages a tree, unless it would take the reserve of the disk. The caller holds the staging lock.
+    fn stage_with_room(
+        &self,
+        name: &Name,
+        content: ContentId,
+        needed_bytes: u64,
+    ) -> io::Result<()> {
         let has_room = |needed_bytes: u64| {
             let room = volume::usable_room(&self.root);
             room.is_none_or(|(free, total)| {
                 free.saturating_sub(needed_bytes) > volume::reserve(total)
             })
         };
-        let result = if has_room(needed_bytes) {
-            self.write_staged(name, Some(files.content))
-        } else {
-            Ok(())
-        };
+        let result =
+            if has_room(needed_bytes) { self.write_staged(name, Some(content)) } else { Ok(()) };
         if result.is_err() || !has_room(0) {
-            self.remove(&staged_path)?;
+            self.remove(&self.agent_path(name).join(STAGED))?;
         }
         result
     }

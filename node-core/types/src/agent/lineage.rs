@@ -233,7 +233,8 @@ pub struct DataSnapshot {
     pub before_update: Option<BeforeUpdate>,
     #[serde(default)]
     pub amendment: Amendment,
-    /// Paths of the first few symbolic links that lead out of the folder, for display.
+    /// Paths of the first few symbolic links that lead out of the folder, for display. An absolute
+    /// path is the mount point of another disk within an original folder.
     #[serde(default)]
     pub outward_links: Vec<String>,
 }

@@ -60,13 +60,18 @@ impl AgentSpec {
         places
     }
 
-    /// Returns the unprotected places of the specification, and those that `snapshot` has links to.
+    /// Returns the unprotected places of the specification, and the links and disks that `snapshot` names.
     #[must_use]
     pub fn places_outside(&self, snapshot: Option<&DataSnapshot>) -> Vec<UnprotectedPlace> {
         let mut places = self.unprotected_places();
-        // A link in a container reaches the computer only through a mount, which is listed already.
-        if let (Runtime::Program(_), Some(snapshot)) = (&self.runtime, snapshot) {
-            places.extend(snapshot.outward_links.iter().cloned().map(UnprotectedPlace::Link));
+        for path in snapshot.iter().flat_map(|snapshot| &snapshot.outward_links) {
+            // A link in a container reaches the computer only through a mount, which is listed already.
+            if matches!(self.runtime, Runtime::Program(_)) {
+                places.push(UnprotectedPlace::Link(path.clone()));
+            } else if path.starts_with('/') {
+                let disk = UnprotectedPlace::Path(path.clone());
+                places.extend(Some(disk).filter(|disk| !places.contains(disk)));
+            }
         }
         places
     }

@@ -3,14 +3,16 @@
 use std::{collections::BTreeMap, io, path::PathBuf};
 
 use covey_types::agent::{ExitReason, Project};
+use hyper::Method;
 use serde::Deserialize;
+use serde_json::json;
 use tokio::runtime::Handle;
 
 use super::{
     engine::{Engine, EngineError},
     writers::writer_of,
 };
-use crate::runtime::folders::data_sources;
+use crate::runtime::folders::{PlaceGrant, data_sources};
 
 /// Description of a volume.
 #[derive(Debug, Deserialize)]
@@ -28,11 +30,7 @@ pub(crate) async fn volume_folders(project: &Project) -> io::Result<BTreeMap<Str
 
     let mut folders = BTreeMap::new();
     for source in sources {
-        let engine = match Engine::find().await {
-            Ok(engine) => engine,
-            Err(error) => return Err(io::Error::other(ExitReason::from(error).to_string())),
-        };
-
+        let engine = find_engine().await?;
         let name = project.engine_source(source);
         match engine.get::<VolumeLocation>(&format!("/volumes/{name}")).await {
             Ok(volume) => drop(folders.insert(source.to_owned(), volume.folder(name)?)),
@@ -43,12 +41,30 @@ pub(crate) async fn volume_folders(project: &Project) -> io::Result<BTreeMap<Str
     Ok(folders)
 }
 
+/// Creates the volume of a grant, if it has one. A volume with a name from Compose gets its labels.
+pub(crate) async fn recreate_volume(grant: &PlaceGrant) -> io::Result<()> {
+    let Some(name) = &grant.volume else { return Ok(()) };
+    let source = grant.data_path.rsplit('/').next().unwrap_or_default();
+    let labels = name.strip_suffix(&format!("_{source}")).map(|project| {
+        BTreeMap::from([(Project::COMPOSE_LABEL, project), ("com.docker.compose.volume", source)])
+    });
+
+    let volume = json!({ "Name": name, "Labels": labels.unwrap_or_default() });
+    let engine = find_engine().await?;
+    let result = engine.call(Method::POST, "/volumes/create", Some(&volume)).await;
+    result.map(drop).map_err(io::Error::other)
+}
+
 /// Fails if a running container can write to one of `paths`. Must be called on a blocking thread of
 /// the runtime.
 pub(crate) fn check_no_container(paths: &[PathBuf]) -> io::Result<()> {
     let runtime = Handle::try_current().map_err(io::Error::other)?;
     let writer = runtime.block_on(writer_of(paths)).map_err(io::Error::other)?;
     writer.map_or(Ok(()), |text| Err(io::Error::other(text)))
+}
+
+async fn find_engine() -> io::Result<Engine> {
+    Engine::find().await.map_err(|error| io::Error::other(ExitReason::from(error).to_string()))
 }
 
 fn has_engine_name(project: &Project, source: &str) -> bool {

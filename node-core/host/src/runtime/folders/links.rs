@@ -12,8 +12,8 @@ const MAX_LINKS: usize = 5;
 const MAX_PATH_LEN: usize = 80;
 
 impl DataFolders {
-    /// Names the links in the snapshots that this node has taken since `old_catalog`. Disks that are
-    /// mounted within places count as links.
+    /// Names the links in the snapshots that this node has taken since `old_catalog`, after the disks
+    /// that are mounted within places.
     pub(super) fn name_links(&self, name: &Name, old_catalog: &Catalog, catalog: &mut Catalog) {
         let agent_entry = self.agent_entry(name);
         let mut search = agent_entry.links.lock();
@@ -30,9 +30,9 @@ impl DataFolders {
                 continue;
             }
             match search.outward_links(&self.content, snapshot.files.content, &self.path(name)) {
-                Ok(mut links) => {
-                    links.extend(self.inner_mounts(name));
-                    snapshot.outward_links = links.iter().take(MAX_LINKS).map(label).collect();
+                Ok(links) => {
+                    let paths = [self.inner_mounts(name), links].concat();
+                    snapshot.outward_links = paths.iter().take(MAX_LINKS).map(label).collect();
                 }
                 Err(error) => {
                     tracing::warn!(agent = %name, %error, "cannot list the links of a snapshot");

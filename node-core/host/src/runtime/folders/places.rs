@@ -4,7 +4,10 @@
 //! the grants, and a snapshot only fills them. No place is ever renamed, deleted or emptied.
 
 mod disk;
+mod filling;
 mod granting;
+mod links;
+mod offers;
 mod opening;
 #[cfg(test)]
 #[cfg(target_os = "linux")]
@@ -24,6 +27,7 @@ use covey_types::{Name, agent::DataSetId};
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::granting::data_sources;
+pub use self::offers::GrantNeed;
 pub(super) use self::opening::FolderRequest;
 use self::{disk::DiskIdentity, writing::WriteIntent};
 use super::DataFolders;
@@ -51,6 +55,9 @@ pub struct PlaceGrant {
     permitted: BTreeSet<String>,
     /// Permitted paths that the stack mounts with write access. Only these are written.
     writable: BTreeSet<String>,
+    /// `true` if the data lay in the node's own folder at the time of the grant. It may then move
+    /// into the empty place, also for a read-only mount.
+    may_fill: bool,
 }
 
 /// Grants by their path in the data folder.
@@ -59,8 +66,10 @@ type Grants = BTreeMap<String, PlaceGrant>;
 /// Durable record of the grants for one agent.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct PlaceRecord {
-    /// Grants that the next start with these mounts takes in, whatever its data set.
+    /// Grants that the next start with these mounts takes in.
     offered: Grants,
+    /// Data set of the offered grants; `None` until the request that made them has ended.
+    offered_set: Option<DataSetId>,
     /// Data set of the other grants.
     set: Option<DataSetId>,
     /// Parts of the data folder.
@@ -69,6 +78,9 @@ struct PlaceRecord {
     dormant: Grants,
     /// Write to the places that has begun, and not ended.
     intent: Option<WriteIntent>,
+    /// Places that have yet to get their files from the snapshot of the data folder.
+    #[serde(default)]
+    unfilled: BTreeSet<String>,
 }
 
 impl PlaceGrant {
@@ -78,21 +90,32 @@ impl PlaceGrant {
         !self.writable.is_empty()
     }
 
+    /// Returns `true` if a path in the data folder may be written.
+    fn permits(&self, path: &str) -> bool {
+        self.permitted.iter().any(|scope| Path::new(path).starts_with(scope))
+    }
+
     /// Checks that the place is where it was granted.
     fn locate(&self, files: &OutsideFiles) -> io::Result<OutsidePlace> {
-        // An automounter serves only processes of its own mount namespace.
-        let _mounted = fs::metadata(self.path.join("."));
-        let probe = files.probe(&self.path, 0)?;
-        let table = MountTable::read();
-
-        self.check_path(&probe)?;
-        self.disk.check(&DiskIdentity::of(&probe, &table), &self.path)?;
+        let probe = self.probe(files)?;
         self.check_kind(&probe)?;
 
+        let table = MountTable::read();
         let writable: Vec<&str> = self.writable.iter().map(String::as_str).collect();
         let mount_points: Vec<PathBuf> = table.below(&self.path).map(Path::to_owned).collect();
         OutsidePlace::new(&self.data_path, probe, &writable, &mount_points)
             .map_err(io::Error::other)
+    }
+
+    /// Describes the path of the place; fails if it leads through a link, or to another disk.
+    fn probe(&self, files: &OutsideFiles) -> io::Result<PathProbe> {
+        // An automounter serves only processes of its own mount namespace.
+        let _mounted = fs::metadata(self.path.join("."));
+        let probe = files.probe(&self.path, 0)?;
+
+        self.check_path(&probe)?;
+        self.disk.check(&DiskIdentity::of(&probe, &MountTable::read()), &self.path)?;
+        Ok(probe)
     }
 
     fn check_path(&self, probe: &PathProbe) -> io::Result<()> {
@@ -113,17 +136,18 @@ impl PlaceGrant {
         }
 
         let kind = if self.kind == PathKind::File { "file" } else { "folder" };
-        Err(io::Error::other(match &self.volume {
-            Some(name) => format!(
-                "the volume {name} is missing. Run `docker volume create {name}`, and then restore \
-                 a snapshot"
-            ),
-            None => format!(
-                "the {kind} {} is missing. Put it back, or create an empty {kind} there and restore \
-                 a snapshot",
-                self.path.display()
-            ),
-        }))
+        let place = match &self.volume {
+            Some(name) => format!("the volume {name}"),
+            None => format!("the {kind} {}", self.path.display()),
+        };
+        let remedy = if probe.kind != PathKind::Missing {
+            "Move away what is at its path now"
+        } else if self.may_recreate() {
+            "Put it back, or restore a snapshot. If the stack is on another computer, create it empty"
+        } else {
+            "Put it back, or download it from a snapshot"
+        };
+        Err(io::Error::other(format!("{place} is missing. {remedy}")))
     }
 }
 

@@ -124,9 +124,13 @@ impl DataFolders {
         Ok(files_of(summary))
     }
 
-    /// Stores the files of a folder whose places are partly written. The result must be no snapshot.
-    pub(super) fn scan_unrepaired(&self, name: &Name, last: ContentId) -> io::Result<ContentId> {
-        Ok(self.read_folder(name, Some(last), ContentStore::scan_data)?.content)
+    /// Stores the files of a folder whose places are partly written. The result must not become the head.
+    pub(super) fn scan_unrepaired(
+        &self,
+        name: &Name,
+        last: ContentId,
+    ) -> io::Result<SnapshotFiles> {
+        self.read_folder(name, Some(last), ContentStore::scan_data).map(files_of)
     }
 
     /// Reads the folder into the store with `read`. While the store is full, deletes old snapshots

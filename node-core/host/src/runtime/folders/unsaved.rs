@@ -72,15 +72,6 @@ impl DataFolders {
         self.stash_unsaved(name, &[])
     }
 
-    /// Keeps the files of a tree in a stash of no data set.
-    pub(super) fn stash_tree(&self, name: &Name, tree: ContentId) -> io::Result<()> {
-        let no_set = DataSetId(tree.0.first_chunk().copied().map_or(0, u64::from_le_bytes));
-        self.content
-            .update_folder(tree, &self.stash_path(name, no_set))
-            .map_err(io::Error::other)?;
-        self.record_stashes(name, &["that changed during an interrupted restore".to_owned()])
-    }
-
     /// Lists the stashes of an agent.
     pub(crate) fn stashes(&self, name: &Name) -> Vec<Leftover> {
         let mut stashes = Vec::new();

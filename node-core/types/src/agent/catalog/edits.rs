@@ -61,11 +61,14 @@ impl AgentSpec {
 }
 
 impl Catalog {
-    /// Returns `true` if the agent has had a later holder than that of the folder.
+    /// Returns `true` if the agent has had a later holder than that of the folder, or if the files
+    /// of the folder were set aside as edits.
     #[must_use]
     pub fn is_folder_outdated(&self) -> bool {
+        let is_edited = self.folder_snapshot().is_some_and(|own| own.precedence.edits.is_some());
         self.folder.as_ref().zip(self.holder.as_ref()).is_some_and(|(folder, latest)| {
-            latest.set == folder.holder.set && latest.term > folder.holder.term
+            latest.set == folder.holder.set
+                && (latest.term > folder.holder.term || is_edited && !folder.is_open())
         })
     }
 
@@ -73,8 +76,7 @@ impl Catalog {
     /// [outdated](Self::is_folder_outdated). `crash` is set if an instance has left them open.
     pub fn capture_edits(&mut self, capture: &Capture, crash: Option<CrashWindow>) {
         let capture = Capture { cause: SnapshotCause::Stopped, ..*capture };
-        let folder = self.folder.clone().filter(|_| self.is_folder_outdated());
-        let Some((mut folder, parent)) = folder.zip(self.folder_snapshot().cloned()) else {
+        let Some(parent) = self.folder_snapshot().filter(|_| self.is_folder_outdated()) else {
             return self.capture(&capture);
         };
 
@@ -85,13 +87,23 @@ impl Catalog {
         let mut edits = parent.precedence.edits.filter(|_| !is_sent).unwrap_or(first);
         edits.is_undone = capture.files.digest == edits.before.digest
             && capture.files.digest != parent.files.digest;
+        self.capture_conflict(&capture, edits);
+    }
+
+    /// Records the files of the folder as a conflict that yields, and about which a person decides.
+    /// Does nothing if the folder has no snapshot.
+    pub fn capture_conflict(&mut self, capture: &Capture, edits: OutsideEdits) {
+        let Some((mut folder, parent)) = self.folder.clone().zip(self.folder_snapshot().cloned())
+        else {
+            return;
+        };
 
         let mut base = parent.version.clone();
         if parent.precedence.edits.is_none() {
             base = base.up_to(base.position().saturating_sub(1));
             self.last_change = None;
         }
-        folder.version = self.add_child(&base, Some(&parent), &folder.holder, &capture);
+        folder.version = self.add_child(&base, Some(&parent), &folder.holder, capture);
         if let Some(snapshot) = self.snapshots.last_mut() {
             snapshot.precedence = SideRecord { edits: Some(edits), ..SideRecord::default() };
         }

@@ -1,17 +1,20 @@
 //! Histories of a stack whose data lies in place.
 
 mod computer;
+mod grants;
+mod repair;
 
 use std::{
     cell::Cell,
     collections::BTreeSet,
-    fs, io,
+    fs,
     os::unix::fs::{MetadataExt as _, symlink},
     panic::{self, AssertUnwindSafe},
     sync::Arc,
 };
 
-use covey_types::agent::{DataSetId, DataStart};
+use covey_types::agent::{AgentSpec, DataSetId, DataStart, Runtime, UnprotectedPlace};
+use serde_json::json;
 
 use self::computer::{Computer, MOUNTS, name};
 
@@ -74,38 +77,26 @@ fn return_touches_only_changed_files_of_writable_mounts() {
 }
 
 #[test]
-fn file_that_is_edited_after_a_crash_is_set_aside() {
-    let mut home = Computer::new().adopted();
-    let (start, original) = (home.work_elsewhere(), home.listing());
-    assert!(!completes_within(12, || home.run(&start, MOUNTS).unwrap()));
-    fs::write(home.path("db/same"), "edited").unwrap();
+fn path_may_not_leave_a_place_through_a_link() {
+    let home = Computer::new().adopted();
+    home.shell("cd user; mkdir other; ln -s ../other db/out; ln -s db way; ln -s other own");
+    let is_allowed = |path| home.folders.resolve_path(&home.path(path)).is_ok();
 
-    home.reboot();
-    home.recover();
-
-    assert_eq!(home.listing(), original);
-    let stash = home.folders.stashes(&name()).pop().unwrap().path;
-    assert_eq!(fs::read(stash.join(home.key("db")).join("same")).unwrap(), b"edited");
+    assert_eq!(["db/link", "way/same", "own/.env"].map(is_allowed), [true; 3]);
+    assert_eq!(["db/out", "db/out/.env", "way/out/.env"].map(is_allowed), [false; 3]);
 }
 
 #[test]
-fn restore_that_fails_after_its_checks_is_reported_and_repeated() {
-    let mut home = Computer::new().adopted();
-    let first = home.head().snapshot.unwrap().files;
-    fs::remove_file(home.path("db/same")).unwrap();
-    home.run(&home.head(), MOUNTS).unwrap();
-    home.folders.container_check = |paths| {
-        let is_written = paths.iter().any(|path| path.join("same").exists());
-        if is_written { Err(io::Error::other("a container has started")) } else { Ok(()) }
-    };
+fn disk_within_a_place_is_an_unprotected_path() {
+    let Some(home) = Computer::with_disks() else { return };
+    home.shell("mount -t tmpfs none user/db/old; ln -s /srv/photos user/db/photos");
+    let home = home.adopted();
+    let spec = json!({ "name": "wiki", "runtime": Runtime::Project(home.project(MOUNTS)) });
+    let spec: AgentSpec = serde_json::from_value(spec).unwrap();
 
-    let error = home.try_restore(first.content).unwrap_err();
+    let places = spec.places_outside(home.head().snapshot.as_ref());
 
-    assert!(error.contains("next start"), "{error}");
-    assert!(home.folders.catalog(&name()).replacement.is_none());
-    home.reboot();
-    home.run(&home.head(), MOUNTS).unwrap();
-    assert_eq!(home.read("db/same"), "db/same");
+    assert_eq!(places, [UnprotectedPlace::Path(home.path("db/old").display().to_string())]);
 }
 
 #[test]
@@ -231,6 +222,9 @@ fn own_copy_beside_a_place_with_files_is_refused_until_it_is_moved() {
     check().unwrap();
     fs::write(home.path("later/rows"), "rows").unwrap();
     assert!(check().unwrap_err().to_string().contains("Covey's copy"));
+    for _start in 0..2 {
+        assert!(home.run(&home.head(), "db later").unwrap_err().contains("Covey's copy"));
+    }
 
     fs::rename(own, home.path("moved")).unwrap();
     check().unwrap();

@@ -1,8 +1,8 @@
 //! Writes to places, as transactions with an undo record.
 //!
 //! The write of the catalog commits. Until then, a crash or an error brings the places back to the
-//! snapshot that the catalog names, before anything reads or uses them. The next start then writes
-//! again, from the head of that time.
+//! snapshot that the catalog names, before anything reads or uses them. Places that another program
+//! has changed meanwhile stay as they are, and become a conflict.
 
 use std::{
     cell::Cell,
@@ -14,12 +14,14 @@ use covey_content::{ContentError, OutsidePlace, PlaceUpdate, TreeOrigin};
 use covey_os::folder;
 use covey_types::{
     ContentId, Name,
-    agent::{DataSnapshot, Replacement, Version},
+    agent::{DataSnapshot, OutsideEdits, Replacement, SnapshotCause, Version},
 };
 use serde::{Deserialize, Serialize};
 
-use super::{Grants, PlaceGrant, crash_point, create_parents};
-use crate::runtime::folders::{DataFolders, FileOwners, FolderUse, STAGED};
+use super::{crash_point, create_parents};
+use crate::runtime::folders::{
+    DataFolders, FileOwners, FolderUse, STAGED, SnapshotContext, files_of,
+};
 
 /// Interval at which a long write looks for containers that have started on its files.
 const CONTAINER_CHECK_INTERVAL: Duration = Duration::from_secs(1);
@@ -31,8 +33,8 @@ pub(super) struct WriteIntent {
     fallback: ContentId,
     /// Tree that is being written.
     target: ContentId,
-    /// Version whose opening commits the write; `None` if an empty place is being filled.
-    commit: Option<Version>,
+    /// Version whose opening commits the write.
+    commit: Version,
 }
 
 impl DataFolders {
@@ -55,8 +57,9 @@ impl DataFolders {
         let result = self.with_update(&places, [fallback, target], |update| {
             update.check()?;
             self.check_places_unused(name)?;
+            update.sync()?;
 
-            let intent = WriteIntent { fallback, target, commit: Some(snapshot.version.clone()) };
+            let intent = WriteIntent { fallback, target, commit: snapshot.version.clone() };
             self.content.keep(&intent_owner(name), &[fallback, target])?;
             self.update_places(name, |record| record.intent = Some(intent))?;
             self.write(PlaceUpdate { exclude, ..update })
@@ -70,13 +73,11 @@ impl DataFolders {
         result
     }
 
-    /// Checks that the result `target` of a replacement can be written to the places.
+    /// Checks that the places are unused, and that a replacement names no read-only part of them.
     pub(in crate::runtime::folders) fn check_writable(
         &self,
         name: &Name,
-        folder: &mut FolderUse,
         replacement: &Replacement,
-        target: ContentId,
     ) -> io::Result<()> {
         let places = self.places(name)?;
         let is_skipped = |place: &&OutsidePlace| {
@@ -92,9 +93,7 @@ impl DataFolders {
             )));
         }
 
-        self.check_places_unused(name)?;
-        let present = self.scan_folder(name, folder)?.content;
-        self.with_update(&places, [present, target], |update| update.check())
+        self.check_places_unused(name)
     }
 
     /// Makes a data folder with places whole again after a crash. The caller holds its lock.
@@ -114,6 +113,7 @@ impl DataFolders {
             folder::sync(&self.agent_path(name))?;
         }
         create_parents(&self.path(name), &active)?;
+        self.finish_filling(name)?;
         self.end_intent(name)
     }
 
@@ -131,60 +131,63 @@ impl DataFolders {
         Ok(self.content.replace_paths(tree, &keys, None).map_err(to_io_error)?.content)
     }
 
-    /// Moves data from the node's own folder, which has a fresh snapshot, into an empty place.
-    pub(super) fn fill(&self, name: &Name, grant: PlaceGrant) -> io::Result<()> {
-        let _guard = self.guard();
-        let key = grant.data_path.clone();
-        let mut grants = Grants::from([(key.clone(), grant)]);
-        let places = self.locate(&grants)?;
-
-        let target = self.catalog(name).folder_snapshot().map(|snapshot| snapshot.files.content);
-        let target = target.ok_or_else(|| io::Error::other("it has no snapshot"))?;
-        let without = self.content.replace_paths(target, &[&key], None).map_err(to_io_error)?;
-        self.with_update(&places, [without.content, target], |update| update.check())?;
-        self.check_no_container(&places)?;
-
-        self.update_places(name, |record| {
-            record.offered.remove(&key);
-            record.active.append(&mut grants);
-            record.intent = Some(WriteIntent { fallback: target, target, commit: None });
-        })?;
-        self.repair_places(name)?;
-
-        // The place covers the former copy, which is kept if it may have excluded files.
-        if self.catalog(name).exclude.is_empty() {
-            self.remove(&self.path(name).join(key))?;
-        }
-        Ok(())
-    }
-
     /// Brings the places to the fallback of an uncommitted write, and deletes its record.
     fn end_intent(&self, name: &Name) -> io::Result<()> {
         let Some(intent) = self.place_record(name)?.intent else { return Ok(()) };
-        let is_committed = self.catalog(name).folder.as_ref().is_some_and(|folder| {
-            folder.is_open() && intent.commit.as_ref() == Some(&folder.version)
-        });
+        let WriteIntent { fallback, target, commit } = intent;
+        let catalog = self.catalog(name);
+        let folder = catalog.folder.as_ref();
 
-        if !is_committed {
-            self.check_places_unused(name)?;
-            let _guard = self.guard();
-            let present = self.scan_unrepaired(name, intent.fallback)?;
-            let origin =
-                if intent.commit.is_some() { TreeOrigin::OwnScan } else { TreeOrigin::Snapshot };
-
-            self.with_update(&self.places(name)?, [present, intent.fallback], |update| {
-                if let Some(files) = update.foreign_files(intent.target)? {
-                    self.stash_tree(name, files)?;
-                }
-                self.write(PlaceUpdate { origin, ..update })
-            })?;
+        if !folder.is_some_and(|own| own.is_open() && own.version.descends_from(&commit)) {
+            // The target of a replacement is no snapshot before its commit.
+            let is_recorded = catalog.tips().any(|tip| tip.version.descends_from(&commit));
+            let unused = if is_recorded { fallback } else { target };
+            let places = self.places(name)?;
+            self.make_whole(name, &places, [fallback, target], unused, TreeOrigin::OwnScan)?;
         }
 
         self.update_places(name, |record| record.intent = None)?;
         self.content.release(&intent_owner(name)).map_err(io::Error::other)
     }
 
-    fn with_update(
+    /// Brings places that are a mixture of two trees to `goal`. If another program has changed them,
+    /// writes nothing, and records the whole folder as edits.
+    ///
+    /// The base of these edits is `unused`, the one of the two trees with which the stack does not
+    /// continue. A merge of the edits thus takes no file of that tree along.
+    pub(super) fn make_whole(
+        &self,
+        name: &Name,
+        places: &[OutsidePlace],
+        [goal, other]: [ContentId; 2],
+        unused: ContentId,
+        origin: TreeOrigin,
+    ) -> io::Result<()> {
+        self.check_places_unused(name)?;
+        let _guard = self.guard();
+        let present = self.scan_unrepaired(name, goal)?;
+
+        self.with_update(places, [present.content, goal], |update| {
+            if !update.has_foreign_changes(other)? {
+                // An undo needs only the room that it had before.
+                if origin == TreeOrigin::Snapshot {
+                    update.check()?;
+                }
+                return self.write(PlaceUpdate { origin, ..update });
+            }
+
+            let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
+            let capture = self.capture(present, context)?;
+            let before = files_of(self.content.summary(unused)?);
+            let edits = OutsideEdits { before, crash: None, is_undone: false };
+            if !self.catalog(name).is_unchanged(&present) {
+                self.update(name, |catalog| catalog.capture_conflict(&capture, edits))?;
+            }
+            Ok(())
+        })
+    }
+
+    pub(super) fn with_update(
         &self,
         places: &[OutsidePlace],
         [present, target]: [ContentId; 2],
@@ -215,7 +218,7 @@ fn intent_owner(name: &Name) -> String {
 }
 
 /// Converts an error. The kind `InvalidData` makes a start fetch its snapshot again.
-fn to_io_error(error: ContentError) -> io::Error {
+pub(super) fn to_io_error(error: ContentError) -> io::Error {
     let is_missing = matches!(error, ContentError::Missing(_));
     io::Error::new(
         if is_missing { io::ErrorKind::InvalidData } else { io::ErrorKind::Other },

@@ -101,15 +101,19 @@ impl Computer {
     }
 
     pub(super) fn try_restore(&self, content: ContentId) -> Result<(), String> {
+        let catalog = self.folders.catalog(&name());
+        let side = catalog.tips().find(|tip| tip.files.content == content);
         let replacement = Replacement {
             id: 1,
             content,
             sources: Vec::new(),
             paths: Vec::new(),
             cause: SnapshotCause::Restored,
-            resolves: None,
+            resolves: side.map(|side| side.version.clone()),
             fork: None,
         };
+
+        self.folders.recover_deleted(&name()).map_err(|error| error.to_string())?;
         let result = self.folders.apply_replacement(&name(), &self.head(), &replacement);
         result.map_err(|error| error.to_string())
     }
@@ -136,9 +140,11 @@ impl Computer {
         next
     }
 
-    /// Returns the start from the latest snapshot.
+    /// Returns the start from the latest snapshot that has no edits.
     pub(super) fn head(&self) -> DataStart {
-        let snapshot = self.folders.catalog(&name()).tips().last().unwrap().clone();
+        let catalog = self.folders.catalog(&name());
+        let snapshot =
+            catalog.tips().filter(|tip| tip.precedence.edits.is_none()).last().unwrap().clone();
         let empty = DataStart::empty(snapshot.version.set);
         DataStart { snapshot: Some(snapshot), ..empty }
     }
