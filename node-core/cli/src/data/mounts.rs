@@ -3,7 +3,7 @@
 use covey_import::{ImportedAgent, PlannedMount};
 use covey_node::control::{ListMounts, MountView, SetMountClass};
 use covey_os::clock;
-use covey_types::{Name, Wall, agent::MountClass};
+use covey_types::{Name, agent::MountClass};
 
 use super::tables::size;
 use crate::{
@@ -30,21 +30,6 @@ pub(crate) async fn run(
         protection_text(&mounts).unwrap_or_else(|| format!("{name} has no mounts"))
     });
     Ok(())
-}
-
-/// Tells people about the mounts of a stack.
-pub(crate) async fn print(client: &Client, out: &Out, name: &Name) {
-    if out.json {
-        return;
-    }
-    match client.request(&ListMounts { name: name.clone() }).await {
-        Ok(mounts) => {
-            if let Some(text) = protection_text(&mounts) {
-                out.line(&format!("\n{text}"));
-            }
-        }
-        Err(error) => out.note(&format!("the protection of the mounts is unknown: {error}")),
-    }
 }
 
 /// Describes the mounts of a planned stack; `None` if it has none.
@@ -75,7 +60,7 @@ pub(crate) fn plan_text(agent: &ImportedAgent) -> Option<String> {
 }
 
 /// Describes the protection of mounts; `None` if there are none.
-fn protection_text(mounts: &[MountView]) -> Option<String> {
+pub(crate) fn protection_text(mounts: &[MountView]) -> Option<String> {
     let now = clock::wall();
     let row = |mount: &MountView| {
         let absent = match mount.class {
@@ -83,8 +68,10 @@ fn protection_text(mounts: &[MountView]) -> Option<String> {
             MountClass::NetworkShare | MountClass::StaysHere => "no",
             MountClass::System => "-",
         };
-        let age = |time: Option<Wall>| {
-            time.map_or_else(|| absent.into(), |at| text::ago(now, at) + " old")
+        let export = match mount.backup {
+            Some(at) => text::ago(now, at) + " old",
+            None if mount.class == MountClass::Data => "none known".to_owned(),
+            None => absent.to_owned(),
         };
         vec![
             mount.source.clone(),
@@ -92,13 +79,13 @@ fn protection_text(mounts: &[MountView]) -> Option<String> {
             size_or_dash(mount.bytes),
             if mount.snapshot.is_some() { "yes" } else { absent }.to_owned(),
             if mount.has_second_copy { "yes" } else { absent }.to_owned(),
-            age(mount.backup),
+            export,
             mount.reason.clone(),
         ]
     };
 
     let rows: Vec<_> = mounts.iter().map(row).collect();
-    let head = ["MOUNT", "CLASS", "SIZE", "HISTORY", "SECOND COMPUTER", "BACKUP", "WHY"];
+    let head = ["MOUNT", "CLASS", "SIZE", "HISTORY", "SECOND COMPUTER", "LAST EXPORT", "WHY"];
     (!rows.is_empty()).then(|| table(&head, &rows))
 }
 

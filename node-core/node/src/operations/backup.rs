@@ -11,6 +11,7 @@ pub(crate) mod refresh;
 pub(crate) mod replace;
 mod running;
 mod selector;
+mod stack_gaps;
 mod target;
 pub(crate) mod view;
 

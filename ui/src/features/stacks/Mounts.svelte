@@ -67,11 +67,13 @@
             <p>{MOUNT_CLASSES[mount.class].label}: {mount.reason}</p>
           </div>
           {#if mount.class === "data"}
-            {@render mark(snapshot !== null && "History", "No history yet")}
+            {@render mark(snapshot !== null && "Snapshots", "No snapshot yet")}
             {@render mark(mount.has_second_copy && "Second computer", "No current copy elsewhere")}
-            {@render mark(backup !== null && `Backup from ${ago(backup, now())}`, "No backup")}
+            <span class="quiet" title="Covey doesn't check that an export still exists.">
+              {backup === null ? "No known export" : `Last export: data from ${ago(backup, now())}`}
+            </span>
           {:else if mount.class !== "system"}
-            <StatusMark tone="warn" label="No history, copy or backup" />
+            <StatusMark tone="warn" label="No snapshots, copy or backup" />
           {/if}
           {#each mount.choices.filter((choice) => choice !== mount.class) as choice (choice)}
             <Confirm

@@ -16,6 +16,8 @@ const SUCCESS_DISPLAY_MS = 4_000;
 /** Display time of a notice with an undo: long enough to notice a mistake and undo it. */
 const UNDO_DISPLAY_MS = 10_000;
 const ERROR_DISPLAY_MS = 12_000;
+/** A long notice stays until it can be read, at 200 words a minute. */
+const READING_MS_PER_CHARACTER = 50;
 
 /** Maximum number of past notices. */
 const MAX_PAST_NOTICES = 50;
@@ -42,7 +44,8 @@ export function notify(
   visibleNotices = [...visibleNotices.slice(-3), notice];
   noticeHistory = [notice, ...noticeHistory.slice(0, MAX_PAST_NOTICES - 1)];
   const successMs = undo === undefined ? SUCCESS_DISPLAY_MS : UNDO_DISPLAY_MS;
-  setTimeout(() => dismiss(id), tone === "ok" ? successMs : ERROR_DISPLAY_MS);
+  const leastMs = tone === "ok" ? successMs : ERROR_DISPLAY_MS;
+  setTimeout(() => dismiss(id), Math.max(leastMs, text.length * READING_MS_PER_CHARACTER));
 }
 
 export function dismiss(id: number): void {

@@ -38,6 +38,7 @@ use super::{
     protection,
     refresh::refresh,
     replace::{self, NewAgent},
+    stack_gaps,
     target::{self, LOCK_FILE},
     view::{ImportedData, LeftOutPaths, WrittenSnapshot},
 };
@@ -137,6 +138,7 @@ async fn write_export(
         owners: Some(owners),
     };
 
+    let notes = stack_gaps::export_notes(&spec);
     let (list, path) = (node.parts.export_targets.clone(), folder.clone());
     let write = move |store: &ContentStore| {
         write(store, &path, id, &spec, &record)?;
@@ -157,6 +159,7 @@ async fn write_export(
         folder,
         left_out: LeftOutPaths::default(),
         unprotected,
+        notes,
     })
 }
 
@@ -326,7 +329,11 @@ pub(crate) async fn import(
     let exports = current_instances(exports).map_err(|reason| unusable_folder(&folder, reason))?;
     for export in &exports {
         replace::prepare_start(node, &export.spec).await?;
+        stack_gaps::check_folders(node, &export.spec).await?;
     }
+
+    let text_parts = node.read(Node::text_parts).await?;
+    let text_parts = Vec::from_iter(text_parts.into_iter().map(|part| part.name));
     let secrets = node.read(Node::secrets).await?;
     let row = |FoundExport { record, spec, .. }: &FoundExport| {
         let missing_names =
@@ -338,6 +345,7 @@ pub(crate) async fn import(
             taken: record.taken,
             missing_secrets,
             unprotected,
+            notes: stack_gaps::import_notes(spec, &text_parts),
         }
     };
 

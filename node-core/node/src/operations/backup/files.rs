@@ -116,6 +116,7 @@ pub(crate) async fn download(
         folder: folder.display().to_string(),
         left_out: LeftOutPaths { paths, total: skipped_paths.len() as u64 },
         unprotected: unprotected.unwrap_or_default(),
+        notes: Vec::new(),
     })
 }
 

@@ -1,5 +1,5 @@
-//! Protection of each mount of a stack. It is read from the snapshots and exports that exist, and
-//! never concluded from the class.
+//! Protection of each mount of a stack. It is read from the snapshots that exist and from the
+//! records of exports, and never concluded from the class.
 
 use std::{collections::BTreeMap, path::Path};
 
@@ -36,7 +36,8 @@ pub struct MountView {
     pub snapshot: Option<Wall>,
     /// `true` if two reachable computers have that snapshot, or one of a moment before.
     pub has_second_copy: bool,
-    /// Time of the newest snapshot with the mount that a reachable computer has exported.
+    /// Time of the newest snapshot with the mount that a reachable computer has exported. The
+    /// export may have been deleted since.
     pub backup: Option<Wall>,
 }
 
