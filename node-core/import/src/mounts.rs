@@ -8,6 +8,7 @@
 
 mod classifier;
 mod facts;
+mod standby;
 #[cfg(test)]
 mod tests;
 

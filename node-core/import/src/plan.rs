@@ -355,6 +355,11 @@ impl ImportNotes {
         );
     }
 
+    /// Removes the request to create the missing `file`, whose contents a snapshot has.
+    pub fn remove_file(&mut self, file: &str) {
+        self.0.retain(|note| note.text.strip_prefix("create the file ") != Some(file));
+    }
+
     /// Adds a note about a service, or about the whole file.
     pub(crate) fn add(&mut self, kind: ImportNoteKind, service: Option<&str>, text: String) {
         self.push(kind, service, text, None);

@@ -17,7 +17,8 @@ fn each_mount_gets_a_class_with_its_reason() {
     for (mount, class, reason, is_pinned) in [
         ("cache:/a", Data, "a volume", false),
         ("/srv/db:/a", Data, "own files", false),
-        ("/srv/db:/a:ro", Data, "a copy travels", false),
+        ("/srv/db:/a:ro", Data, "never changes it", false),
+        ("/srv/key:/run/secrets/key:ro", Data, "unencrypted", false),
         ("/srv/films:/a:ro", StaysHere, "too large", true),
         ("/data/tv:/a", StaysHere, "also used by sonarr", true),
         ("/home/ann:/a", StaysHere, "home folder", true),
@@ -114,6 +115,17 @@ fn only_edits_that_move_files_need_the_home_computer() {
         let second = plan(mounts, choices, Some(&first));
 
         assert_eq!(project(&second).source_needing_home(project(&first)), expected, "{mounts}");
+    }
+}
+
+#[test]
+fn plan_warns_of_a_standby_without_room() {
+    for (free_bytes, end) in [(19, "copy or failover"), (39, "for failover"), (40, "own files")] {
+        let mut agent = plan("/srv/a:/a /srv/b:/b", &[], None);
+
+        agent.check_standby_room("attic", free_bytes);
+
+        assert!(agent.mounts[1].reason.ends_with(end), "{:?}", agent.mounts);
     }
 }
 

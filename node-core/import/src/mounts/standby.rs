@@ -1,0 +1,27 @@
+//! Room for the data of a planned stack on a second computer.
+
+use crate::plan::ImportedAgent;
+
+impl ImportedAgent {
+    /// Adds a warning to the largest mount if the measured data does not fit on `computer`, which
+    /// has the most free space of all others. No class changes, because history needs no standby.
+    pub fn check_standby_room(&mut self, computer: &str, free_bytes: u64) {
+        let sizes = self.mounts.iter().filter_map(|mount| mount.needed_bytes);
+        let needed_bytes = sizes.fold(0, u64::saturating_add);
+
+        // One half is for the snapshot, and the other for the files after a takeover.
+        let purpose = if free_bytes < needed_bytes / 2 {
+            "a second copy or failover"
+        } else if free_bytes < needed_bytes && !self.is_pinned() {
+            "failover"
+        } else {
+            return;
+        };
+
+        if let Some(mount) = self.mounts.iter_mut().max_by_key(|mount| mount.needed_bytes) {
+            let (reason, free_mib) = (&mount.reason, free_bytes >> 20);
+            mount.reason =
+                format!("{reason}; {computer} has {free_mib} MiB free, too little for {purpose}");
+        }
+    }
+}
