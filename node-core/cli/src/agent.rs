@@ -105,6 +105,7 @@ async fn change_each<R: CommandRequest>(
     outcome: &str,
     request: impl Fn(Name) -> R,
 ) -> CliResult<()> {
+    check_names(client, &names).await?;
     for name in names {
         client.request(&request(name.clone())).await?;
         if !out.json {
@@ -113,6 +114,27 @@ async fn change_each<R: CommandRequest>(
     }
     if out.json {
         out.done(outcome);
+    }
+    Ok(())
+}
+
+/// Refuses a list of agents with an unknown name, before the first one is changed.
+async fn check_names(client: &Client, names: &[Name]) -> CliResult<()> {
+    let [first, further @ ..] = names else { return Ok(()) };
+    for name in further {
+        if !instances(client, name).await?.is_empty() {
+            continue;
+        }
+
+        let has_service = |agent: &AgentView| matches!(&agent.runtime, Runtime::Project(it) if it.services.contains_key(name.as_str()));
+        let advice = if instances(client, first).await?.iter().any(has_service) {
+            format!("to stop or restart one service, write `{first} --service {name}`")
+        } else {
+            "`covey ls` lists all".to_owned()
+        };
+        return Err(CliError::Failed(format!(
+            "nothing was done, because there is no agent {name}; {advice}"
+        )));
     }
     Ok(())
 }
@@ -178,7 +200,7 @@ pub(super) async fn status(client: &Client, out: &Out, name: &Name) -> CliResult
     if agents.iter().all(is_running) { Ok(()) } else { Err(CliError::UNHEALTHY) }
 }
 
-/// Prints the addresses at which every member reaches the agent, one per line.
+/// Prints the addresses at which this computer reaches the agent, one per line.
 async fn url(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     let addresses = addresses(client, name).await?;
     let reply = serde_json::json!({ "url": addresses.first(), "addresses": addresses });
@@ -201,7 +223,7 @@ async fn addresses(client: &Client, name: &Name) -> CliResult<Vec<String>> {
     let agents = instances(client, name).await?;
     let agent = agents.first();
     let agent = agent.ok_or_else(|| CliError::Failed(format!("there is no agent {name}")))?;
-    let addresses = addresses_at(client, name, &agent.ports)?;
+    let addresses = addresses_at(client, name, agent)?;
     if addresses.is_empty() {
         return Err(CliError::Failed(match agent.runtime {
             Runtime::Endpoint { .. } if agent.kind == AgentKind::Mcp => {
@@ -211,6 +233,9 @@ async fn addresses(client: &Client, name: &Name) -> CliResult<Vec<String>> {
                 "{name} has no address of its own; programs use its models at \
                  http://localhost:4702/v1"
             ),
+            Runtime::Project(_) if !agent.remote_ports.is_empty() => {
+                format!("the ports of {name} are open only on the computer that runs it")
+            }
             Runtime::Builtin { .. } | Runtime::Program(_) | Runtime::Project(_) => {
                 format!("{name} has no port; start it with `--port` or `--tcp`, and `--replace`")
             }
@@ -220,14 +245,22 @@ async fn addresses(client: &Client, name: &Name) -> CliResult<Vec<String>> {
 }
 
 /// Returns the addresses of an agent's ports: first that of its name, then the further ones.
-fn addresses_at(client: &Client, name: &Name, ports: &[Port]) -> CliResult<Vec<String>> {
-    let http = Port::first_http(ports).map(|_| client.url_of(name)).transpose()?;
-    Ok(http.into_iter().chain(ports.iter().flat_map(|port| port.addresses(name))).collect())
+fn addresses_at(client: &Client, name: &Name, agent: &AgentView) -> CliResult<Vec<String>> {
+    let http = Port::first_http(&agent.ports).map(|_| client.url_of(name)).transpose()?;
+    let mut addresses = Vec::from_iter(http);
+    addresses.extend(agent.ports.iter().flat_map(|port| port.addresses(name)));
+
+    for number in &agent.remote_ports {
+        addresses.retain(|it| it.trim_start_matches("http://") != format!("localhost:{number}"));
+    }
+    Ok(addresses)
 }
 
 pub(super) fn agent_table(agents: &[AgentView], names: &NodeNameTable, now: Wall) -> String {
     if agents.is_empty() {
-        return "No agents yet. Start one: covey start adder --builtin counter".to_owned();
+        return "No agents yet. Start one: covey start adder --builtin counter\n\
+                To take over your stacks from Docker Compose: covey adopt"
+            .to_owned();
     }
     let row = |agent: &AgentView| {
         vec![
@@ -321,8 +354,7 @@ async fn print_started(
 ) -> CliResult<()> {
     let node = agent.node.unwrap_or(agent.owner);
     let node_names = node::names(client).await?;
-    let addresses =
-        addresses_at(client, agent.replica_of.as_ref().unwrap_or(&agent.id), &agent.ports)?;
+    let addresses = addresses_at(client, agent.replica_of.as_ref().unwrap_or(&agent.id), agent)?;
     let reply = serde_json::json!({
         "name": agent.id, "node": node, "url": addresses.first(), "addresses": addresses,
     });

@@ -85,9 +85,8 @@ pub(crate) fn derive(
     );
     for port in &spec.ports {
         let name = port.protocol.is_http().then(|| http_address(&spec.name));
-        // Without root, the other computers cannot open the low ports of a stack.
         let number = port.published.or(port.tcp_number());
-        let is_low = number.is_some_and(|number| number < 1_024 && spec.binds(number));
+        let is_low = number.is_some_and(|number| spec.privileged_ports().contains(&number));
         let number = number.filter(|_| !is_low).map(|number| format!("localhost:{number}"));
         let addresses = name.into_iter().chain(number).collect::<Vec<_>>();
         let unnumbered =

@@ -58,7 +58,7 @@ fn class_decides_snapshots_and_failover() {
 }
 
 fn mount(node: &Node, source: &str) -> Value {
-    let mounts = node.cli_ok(&["data", "mounts", "tv"]);
+    let mounts = &node.cli_ok(&["show", "tv"])["mounts"];
     mounts.as_array().unwrap().iter().find(|mount| mount["source"] == source).unwrap().clone()
 }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use covey_core::node::AgentView;
 use covey_node::{
-    control::{GetAgentLease, GetAgentServices, to_json},
+    control::{GetAgentLease, GetAgentServices, ListMounts, MountView, to_json},
     observe::inspect::ServiceView,
 };
 use covey_os::clock;
@@ -30,6 +30,9 @@ struct AgentDetails<'a> {
     lease: Option<AgentLeaseView>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     services: Vec<ServiceView>,
+    /// `None` unless the agent has containers, and the protection of their mounts is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    mounts: Option<Vec<MountView>>,
 }
 
 /// Prints an agent, or a service with all its replicas, and returns them.
@@ -49,14 +52,15 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
                 Err(error) => out.note(&format!("the state of the services is unknown: {error}")),
             }
         }
-        details.push(AgentDetails { agent, lease, services });
+        let mounts = mounts_of(client, out, agent).await;
+        details.push(AgentDetails { agent, lease, services, mounts });
     }
     let reply = match details.as_slice() {
         [only] if only.agent.id == *name => to_json(only),
         replicas => json!({ "replicas": to_json(&replicas) }),
     };
     let names = node::names_for(client, out).await?;
-    let addresses = addresses_at(client, name, &first.ports)?;
+    let addresses = addresses_at(client, name, first)?;
     out.result(&reply, || {
         let mut parts = vec![agent_table(&agents, &names, clock::wall())];
         parts.push(specification_text(&first.runtime, &addresses));
@@ -67,16 +71,25 @@ pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Ve
         parts.extend(traffic::total_line(&agents));
         let leases = details.iter().filter_map(|details| details.lease.as_ref());
         parts.extend(leases.map(|lease| lease_line(lease, &names)));
+        let mounts = details.first().and_then(|details| details.mounts.as_deref());
+        parts.extend(mounts.and_then(data::mounts::protection_text));
         parts.join("\n\n")
     });
-    if matches!(first.runtime, Runtime::Project(_)) {
-        data::mounts::print(client, out, &first.id).await;
-    }
     for agent in &agents {
         data::describe(client, out, &agent.id).await?;
     }
     unprotected::print(client, out, Some(name)).await?;
     Ok(agents)
+}
+
+async fn mounts_of(client: &Client, out: &Out, agent: &AgentView) -> Option<Vec<MountView>> {
+    let Runtime::Project(_) = agent.runtime else { return None };
+
+    let result = client.request(&ListMounts { name: agent.id.clone() }).await;
+    if let Err(error) = &result {
+        out.note(&format!("the protection of the mounts is unknown: {error}"));
+    }
+    result.ok()
 }
 
 /// Lists what the agent runs and its addresses, one per line. The values of variables may be

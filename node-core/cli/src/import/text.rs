@@ -207,7 +207,7 @@ fn note_line(note: &ImportNote) -> String {
     }
 }
 
-/// Returns the addresses of an agent's `ports`, as every computer of the cluster reaches them.
+/// Returns the addresses of an agent's `ports`, on the computer that runs it.
 fn addresses(spec: &AgentSpec, ports: &[&Port]) -> String {
     let http = ports.iter().any(|port| port.protocol.is_http()).then(|| http_address(&spec.name));
     let numbers = ports.iter().filter_map(|port| port.published.or(port.tcp_number()));

@@ -264,6 +264,11 @@ pub struct AgentView {
     /// Ports: `http://NAME.localhost`, with the port of the panel, leads to the first HTTP port,
     /// and `localhost:NUMBER` to a TCP port.
     pub ports: Vec<Port>,
+    /// Numbers among them that only root could open at `localhost`, because another node runs the
+    /// stack.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(optional, as = "Option<Vec<u16>>")]
+    pub remote_ports: Vec<u16>,
     pub capabilities: Vec<String>,
     pub restart: RestartRule,
     /// Stop timeout in effect, in milliseconds.

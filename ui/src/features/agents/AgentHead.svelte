@@ -29,7 +29,9 @@
   const lanAddress = $derived(lanAddressOf(agent));
   const furtherAddresses = $derived(
     agent.ports.flatMap(({ hosts = [], published }) =>
-      published == null ? hosts : [...hosts, `localhost:${published}`],
+      published == null || agent.remote_ports?.includes(published)
+        ? hosts
+        : [...hosts, `localhost:${published}`],
     ),
   );
   const webPage = $derived(webPageOf(agent));

@@ -143,9 +143,10 @@ export function hostOf(name: string, port = String(globalThis.coveyPort ?? locat
 
 /** Address of an agent's web service, or else of its first TCP port. Replicas share the address. */
 export function addressOf(
-  { id, replica_of, ports }: Pick<AgentView, "id" | "replica_of" | "ports">,
+  agent: Pick<AgentView, "id" | "replica_of" | "ports" | "remote_ports">,
   port?: string,
 ): AgentAddress | undefined {
+  const { id, replica_of, ports, remote_ports = [] } = agent;
   if (ports.length === 0) return undefined;
   // Names under `localhost` lead nowhere on a paired device.
   if (port === undefined && isOnOtherDevice()) {
@@ -155,7 +156,9 @@ export function addressOf(
     return { host, url: `https://${host}` };
   }
   if (ports.every(({ protocol }) => protocol === "tcp")) {
-    const host = `localhost:${ports[0]?.number ?? ""}`;
+    const local = ports.find(({ number }) => !remote_ports.includes(number ?? 0));
+    if (local === undefined) return undefined;
+    const host = `localhost:${local.number ?? ""}`;
     return { host, url: host };
   }
   const host = hostOf(replica_of ?? id, port);

@@ -87,6 +87,7 @@ test("address of an agent has the port of the panel, and replicas share one", ()
   const tcp: Port = { name: "tcp", protocol: "tcp", number: 5_432, health };
   expect(addressOf({ ...photos, ports: [tcp, ...ports] }, "4703")).toEqual(address);
   expect(addressOf({ ...photos, ports: [tcp] })?.url).toBe("localhost:5432");
+  expect(addressOf({ ...photos, ports: [tcp], remote_ports: [5432] })).toBeUndefined();
 
   expect(lanAddressOf(photos)).toBeUndefined();
   const lanPorts = ports.map((port) => ({ ...port, reach: "lan" as const }));

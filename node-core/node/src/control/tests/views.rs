@@ -48,6 +48,7 @@ pub(super) fn event(seq: u64) -> Arc<EventRecord> {
 
 pub(super) fn agent(name: &str) -> AgentView {
     AgentView {
+        remote_ports: Vec::new(),
         id: Name::new(name).unwrap(),
         kind: AgentKind::Builtin,
         traffic: None,

@@ -133,6 +133,13 @@ impl AgentSpec {
         self.bindings().any(|binding| binding.takes(number))
     }
 
+    /// Returns the numbers that the engine opens, and that other nodes cannot forward without root.
+    #[must_use]
+    pub fn privileged_ports(&self) -> Vec<u16> {
+        let numbers = self.ports.iter().filter_map(|port| port.published.or(port.tcp_number()));
+        numbers.filter(|number| *number < 1_024 && self.binds(*number)).collect()
+    }
+
     /// Returns the requirement for the TCP ports that the agent has at all addresses. A range counts
     /// by its first port.
     pub(crate) fn port_requirement(&self) -> Option<Requirement> {
