@@ -3,10 +3,11 @@
 use std::{collections::BTreeSet, fs, time::Duration};
 
 use covey_cluster::{
-    Computer, EngineKind, Household, Image,
+    Computer, EngineKind, Household, Image, TIMEOUT,
     api::{DataHistory, ProblemKind, SnapshotStanding},
     hold, until,
 };
+use rustix::process::Signal;
 
 on_each_engine! {
     file_edited_after_a_takeover_survives,
@@ -58,9 +59,14 @@ fn file_edited_after_a_takeover_survives(engine: EngineKind) {
     wiki.desk.node.await_no_problem(ProblemKind::OriginalsOutdated);
 
     // An editor replaces the file, which a running container does not notice.
-    let output = wiki.run(&wiki.desk, "sed -i s/edited/again/ motd && covey apply --yes");
+    wiki.run(&wiki.desk, "sed -i s/edited/again/ motd");
+    wiki.desk.node.signal(Signal::USR1);
+    wiki.desk.node.await_exit(TIMEOUT);
+    wiki.desk.node.start();
+    wiki.desk.node.await_running_on("wiki", &wiki.desk.node);
+    let output = wiki.run(&wiki.desk, "covey apply --yes");
     assert!(!output.contains("nothing to change"), "{output}");
-    site.await_page("/motd", "again");
+    wiki.desk.site(8080).await_page("/motd", "again");
 }
 
 fn crashed_stack_returns_by_itself(engine: EngineKind) {

@@ -14,7 +14,7 @@ mod switch;
 
 use std::io;
 
-use covey_types::agent::ExitReason;
+use covey_types::{Wall, agent::ExitReason};
 
 pub use self::{listing::ComposeProject, switch::OldContainer};
 pub(super) use self::{release::PLACEHOLDER_LABEL, switch::RENAMED_SUFFIX};
@@ -40,6 +40,12 @@ impl ComposeEngine {
             let text = ExitReason::from(error).to_string();
             io::Error::other(text.trim_start_matches("cannot run: "))
         })
+    }
+
+    /// Returns the time at which a container last started; `None` if the engine does not tell.
+    pub async fn start_time(&self, container: &str) -> Option<Wall> {
+        let started_ns = self.0.find_container(container).await.ok()??.started_ns()?;
+        u64::try_from(started_ns / 1_000_000).ok().map(Wall)
     }
 
     /// Waits until a container starts or is removed, at most for some seconds.

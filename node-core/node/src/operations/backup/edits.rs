@@ -2,13 +2,17 @@
 
 mod merge;
 
-use std::path::{Path, PathBuf};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
 
 use covey_content::{ContentError, ContentStore, FileKind};
 use covey_core::Command;
+use covey_host::ComposeEngine;
 use covey_types::{
     Name, Wall,
-    agent::{AgentPhase, Project, Replacement, Runtime, SnapshotCause},
+    agent::{AgentPhase, Mount, Project, Replacement, Runtime, SnapshotCause},
 };
 
 use super::{
@@ -93,7 +97,7 @@ async fn find(node: &NodeHandle, name: &Name) -> Result<Option<PendingEdits>, Da
     }
 }
 
-/// Returns the files of read-only mounts that have changed since a stack started on them. In other
+/// Returns the files of read-only mounts that have changed since a service started on them. In other
 /// mounts, an edit looks like a write of the stack.
 async fn edited_since(
     node: &NodeHandle,
@@ -101,28 +105,58 @@ async fn edited_since(
     head: &SelectedSnapshot,
     since: Wall,
 ) -> Result<Option<PendingEdits>, DataOperationError> {
-    let roots = project.data_roots().into_iter().filter(|root| root.is_read_only);
-    let roots: Vec<PathBuf> = roots.map(|root| root.path.into()).collect();
-    let run_time = since..=head.snapshot.taken;
+    let mounts = read_only_mounts(node, project, since).await;
+    let until = head.snapshot.taken;
     let tree = fetch_pages(&node.parts.content, head).await?;
 
     let search = move |store: &ContentStore| {
-        let mut files = Vec::new();
-        for root in &roots {
-            match store.list(tree, root) {
-                Err(ContentError::NoFile { .. }) => {}
-                result => files.extend(result?),
-            }
+        let mut paths = BTreeSet::new();
+        for (path, started) in mounts {
+            let mut files = match store.list(tree, &path) {
+                Err(ContentError::NoFile { .. }) => continue,
+                result => result?,
+            };
+            files.retain(|file| {
+                file.kind == FileKind::File
+                    && file.modified.is_some_and(|at| (started..=until).contains(&at))
+            });
+            paths.extend(files.into_iter().map(|file| file.path));
         }
-        files.retain(|file| {
-            file.kind == FileKind::File && file.modified.is_some_and(|at| run_time.contains(&at))
-        });
-        Ok(files.into_iter().map(|file| file.path).collect())
+        Ok(Vec::from_iter(paths))
     };
     let paths: Vec<PathBuf> = node.parts.content.run(search).await?;
 
     let view = describe(project, &paths, EditsStep::Restart);
     Ok((!paths.is_empty()).then_some(PendingEdits { view, replacement: None }))
+}
+
+/// Returns the path in a snapshot of each mount to which no service writes, with the start of its
+/// container. Containers outlive instances, but other nodes know only the start of the instance.
+async fn read_only_mounts(
+    node: &NodeHandle,
+    project: &Project,
+    instance_start: Wall,
+) -> Vec<(PathBuf, Wall)> {
+    let is_home = project.home == Some(node.id());
+    let engine = if is_home { ComposeEngine::find().await.ok() } else { None };
+    let mut roots = project.data_roots();
+    roots.retain(|root| root.is_read_only);
+
+    let mut mounts = Vec::new();
+    for (name, service) in &project.services {
+        let started = match &engine {
+            Some(engine) => engine.start_time(&project.container_name("", name)).await,
+            None => None,
+        };
+        for text in &service.volumes {
+            if let Some(path) = project.data_path(Mount::parse(text).source).map(PathBuf::from)
+                && roots.iter().any(|root| path.starts_with(&root.path))
+            {
+                mounts.push((path, started.unwrap_or(instance_start)));
+            }
+        }
+    }
+    mounts
 }
 
 /// Returns the edits in the conflict `side`.
