@@ -231,6 +231,8 @@ fn rollback_with_data_needs_its_computer_alone_for_every_seed() {
 
         assert_eq!((world.count(&notes()), conflicts(&world)), (Some(1), vec![2]), "seed {seed}");
         assert_eq!(world.writes().len(), 3, "seed {seed}: one start, on the restored files");
+        let problems = world.node(0).unwrap().problems();
+        assert!(problems.iter().any(|it| it.text.starts_with("You undid")), "seed {seed}");
         assert_eq!(**world.node(0).unwrap().spec(&notes()).unwrap(), version("first"));
         Ok(())
     });

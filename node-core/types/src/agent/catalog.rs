@@ -430,6 +430,12 @@ impl Catalog {
             self.keep_sources(capture.taken);
         }
         self.put_after(me, start, base, capture);
+
+        if let (Some(_), Some(replaced)) = (replacement.fork, &start.snapshot)
+            && let Some(result) = self.snapshots.last_mut().filter(|it| it.overrules(replaced))
+        {
+            result.precedence.undone.push(replaced.change);
+        }
         self.replacement = Some(ReplacementStage::Applied { id: replacement.id });
     }
 

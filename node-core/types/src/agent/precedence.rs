@@ -47,6 +47,9 @@ pub struct SideRecord {
     /// Set if the changes were made in original folders, after the agent had continued without them.
     #[serde(default)]
     pub edits: Option<OutsideEdits>,
+    /// Those of `overruled` that a person has set aside by a rollback. They change no rank.
+    #[serde(default)]
+    pub undone: Vec<Change>,
 }
 
 impl SideRecord {
@@ -60,12 +63,15 @@ impl SideRecord {
         conflicts: &[Change],
         work: Option<Change>,
     ) -> Self {
-        let Self { established, mut overruled, worked, .. } =
+        let Self { established, mut overruled, worked, mut undone, .. } =
             parent.map(|parent| parent.precedence.clone()).unwrap_or_default();
         overruled.retain(|change| !conflicts.contains(change));
         overruled.extend(conflicts);
         overruled.drain(..overruled.len().saturating_sub(Self::OVERRULED_CAPACITY));
-        Self { is_provisional: false, established, overruled, worked: work.or(worked), edits: None }
+        undone.retain(|change| overruled.contains(change));
+
+        let worked = work.or(worked);
+        Self { is_provisional: false, established, overruled, worked, edits: None, undone }
     }
 }
 
