@@ -40,8 +40,7 @@ async function edit(page, dialog) {
   await page.locator("main .kind", { hasText: "Stack" }).waitFor();
   const editor = page.getByRole("textbox", { name: "compose.yaml" });
   await editor.press("Control+a");
-  await editor.press("Backspace");
-  await editor.fill(text);
+  await page.keyboard.insertText(text);
   const password = page.getByLabel("DB_PASSWORD", { exact: true });
   assert.equal(await password.inputValue(), "");
   await press(page, "Review changes");

@@ -40,6 +40,21 @@ const THEME = EditorView.theme({
   ".cm-placeholder": { color: "var(--color-text-quiet)", fontStyle: "italic" },
 });
 
+/**
+ * Replaces a selection by typed text. Chromium would carry the colour over in a style attribute,
+ * which the content security policy forbids.
+ */
+const OVERTYPING = EditorView.domEventHandlers({
+  beforeinput({ inputType, data, cancelable }, view) {
+    const isTyped = inputType === "insertText" && cancelable;
+    if (!isTyped || data === null || view.state.selection.main.empty) return false;
+
+    const change = view.state.replaceSelection(data);
+    view.dispatch(change, { userEvent: "input.type", scrollIntoView: true });
+    return true;
+  },
+});
+
 /** Creates an editor in `parent`. Tab indents; Escape and then Tab leaves the editor. */
 export function createEditor(parent: HTMLElement, options: EditorOptions): Editor {
   const lineEnd = options.text.includes("\r\n") ? "\r\n" : "\n";
@@ -56,6 +71,7 @@ export function createEditor(parent: HTMLElement, options: EditorOptions): Edito
       keymap.of([...defaultKeymap, ...historyKeymap, indentWithTab]),
       syntaxHighlighting(COLORS),
       THEME,
+      OVERTYPING,
       EditorView.contentAttributes.of({ "aria-label": options.label, tabindex: "0" }),
       EditorView.updateListener.of(({ docChanged, state: { doc } }) => {
         if (!docChanged) return;
