@@ -259,7 +259,7 @@ fn command_runs_in_the_chosen_service_of_a_project() {
 
     assert_eq!(run("shop --service db sh -c 'echo $ROLE'"), (true, "store\n".to_owned()));
     let (has_run, refusal) = run("shop sh");
-    assert!(!has_run && refusal.contains("services db, web"), "{refusal}");
+    assert!(!has_run && refusal.contains("--service: db, web"), "{refusal}");
 }
 
 #[test]

@@ -32,13 +32,13 @@ test("conflict shows what differs, and a restore of its side decides it", async 
       return conflict;
     });
     await go("#/agents/notes?tab=data");
-    const card = page.getByRole("region", { name: /^Conflict with/ });
+    const card = page.getByRole("region", { name: /^Conflict: / });
     await card.getByText(/between .* and /).waitFor();
     await card.getByText("calendars/ann/dentist.ics").waitFor();
     await expectAccessible(page);
 
     await card.getByRole("button", { name: "Use this one…" }).click();
-    await page.getByRole("button", { name: /^Use the files of/ }).click();
+    await page.getByRole("button", { name: "Use these files" }).click();
 
     await card.waitFor({ state: "detached" });
     assert.equal(node.requestsOf("data.restore")[0].snapshot, conflict.id);

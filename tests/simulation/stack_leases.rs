@@ -2,11 +2,16 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, supervision::DetachReason};
+use covey_core::{
+    Command, Input,
+    records::{ImageFinding, ImagePresence},
+    supervision::DetachReason,
+};
 use covey_sim::{World, invariant::Violation};
 use covey_types::{
     Name,
     agent::{DataFolder, LeaseTimes, Project, ProjectService},
+    event::Excerpt,
 };
 
 use crate::harness::{all_run, each_seed, machine_of, name, setup, start_agent};
@@ -86,6 +91,23 @@ fn stack_that_no_watchdog_stops_is_not_taken_over_while_its_computer_is_on() {
     world.run_for(Duration::from_mins(2));
 
     assert!(!runs_elsewhere(&world, &stack, holder));
+}
+
+#[test]
+fn standby_is_ready_only_while_it_has_the_images() {
+    let (mut world, stack, holder) = cluster_with_stack(0);
+    let images = world.node(holder).unwrap().spec(&stack).unwrap().runtime.images();
+    let is_ready = |world: &World| world.node(holder).unwrap().takeovers().contains_key(&stack);
+    assert!(!is_ready(&world));
+
+    let pruned = ImagePresence::Missing(Excerpt::new("the registry is down"));
+    for presence in [ImagePresence::Pending, ImagePresence::Present, pruned] {
+        let finding = ImageFinding::Presence(images.clone(), presence.clone());
+        world.send_input(1 - holder, Input::Images { name: stack.clone(), finding });
+        world.run_for(SOON);
+
+        assert_eq!(is_ready(&world), presence == ImagePresence::Present, "{presence:?}");
+    }
 }
 
 /// Returns two or three computers with a stack that has data or none, and the index of its host.

@@ -222,7 +222,9 @@ pub(super) enum Verb {
   covey stack cat wiki
   covey stack edit wiki
   covey stack env wiki TAG=2.1
-  covey stack diff wiki          compares the stack with the file that it came from")]
+  covey stack diff wiki          compares the stack with the file that it came from
+  covey agent pull wiki          updates its images
+  covey agent undo wiki          undoes that update")]
     Stack {
         #[command(subcommand)]
         verb: StackTextVerb,

@@ -34,7 +34,8 @@ async fn log_in(client: &Client, out: &Out, registry: &str, user: Option<String>
         (None, Some(login)) => (login.user, login.password),
         (None, None) => {
             return Err(CliError::Usage(format!(
-                "your Docker settings have no password for {registry}; add --user NAME to type it"
+                "your Docker settings have no password for {registry}, and Covey doesn't read \
+                 credential helpers or keychains; add --user NAME to type the password"
             )));
         }
     };

@@ -75,7 +75,7 @@ const TIPS: &[(&str, &[&str], &str)] = &[
     (
         "",
         &["down", "shutdown", "destroy", "prune"],
-        "`covey rm AGENT` removes an agent; `covey node stop` stops this node",
+        "`covey stop AGENT` stops an agent, and `covey rm AGENT` removes it; `covey release STACK` hands a stack back to Compose; `covey node stop` stops this node",
     ),
     (
         "service",
@@ -95,7 +95,7 @@ const TIPS: &[(&str, &[&str], &str)] = &[
     (
         "",
         &["image", "images", "pull", "build"],
-        "`covey start NAME --image IMAGE` pulls an image and runs it, and `covey agent images AGENT` shows its updates",
+        "`covey agent pull AGENT` updates its images, and `covey agent images AGENT` lists them; `covey start NAME --image IMAGE` runs a new one",
     ),
     ("", &["port", "ports"], "`covey url AGENT` prints the addresses of an agent"),
     (

@@ -68,6 +68,10 @@ pub(super) async fn plan_undo(client: &Client, out: &Out, name: &Name) -> CliRes
     out.note(&format!("This undoes the update of {} from {age} ago.", undo.services.join(", ")));
     if undo.with_data {
         out.note(&format!("Everything that {name} saved since then is set aside as a conflict."));
+        let version = undo.version;
+        out.note(&format!(
+            "To keep that data, run `covey agent rollback {name} {version}` instead."
+        ));
     }
     if undo.undoes_edits {
         out.note("Your other changes to its settings since then are undone too.");

@@ -27,6 +27,9 @@ use crate::{
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 pub(super) async fn run(client: &Client, out: &Out, verb: UpdateVerb) -> CliResult<()> {
+    let is_rollback = matches!(verb, UpdateVerb::Rollback { .. } | UpdateVerb::Undo { .. });
+    let end_state = if is_rollback { "back at the earlier version" } else { "updated" };
+
     let (target, changes) = match verb {
         UpdateVerb::History { name } => return history(client, out, name).await,
         UpdateVerb::Set(args) => {
@@ -73,7 +76,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: UpdateVerb) -> CliResu
             (target, client.request_within(&request, limit).await?)
         }
     };
-    report(client, out, &target, &changes).await
+    report(client, out, &target, &changes, end_state).await
 }
 
 /// Prints the changes of an update, and its outcome.
@@ -82,6 +85,7 @@ async fn report(
     out: &Out,
     target: &UpdateTarget,
     changes: &[FieldChange],
+    end_state: &str,
 ) -> CliResult<()> {
     let UpdateTarget { name, wait } = target;
     changes.iter().for_each(|change| out.note(&change.to_string()));
@@ -94,7 +98,7 @@ async fn report(
         format!("updating {name}")
     } else {
         wait_for_end(client, out, name, *wait).await?;
-        format!("{name} is updated")
+        format!("{name} is {end_state}")
     };
     out.result(&changes, || outcome);
     Ok(())

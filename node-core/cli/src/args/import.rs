@@ -60,6 +60,6 @@ pub(crate) struct ImportConsent {
     #[arg(long)]
     pub(crate) plan: bool,
     /// Apply the plan without a question
-    #[arg(long)]
+    #[arg(long, short)]
     pub(crate) yes: bool,
 }

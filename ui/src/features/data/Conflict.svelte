@@ -43,7 +43,10 @@
   });
 </script>
 
-<Section title={isMinor ? `Last seconds of ${computer}` : `Conflict with ${computer}`} card>
+<Section
+  title={isMinor ? `Last seconds of ${computer}` : `Conflict: changes set aside on ${computer}`}
+  card
+>
   <p class="line">
     <StatusMark tone={isMinor ? "idle" : "warn"} label={isMinor ? "Notice" : "Undecided"} bare />
     <span>
@@ -57,7 +60,7 @@
   <div class="actions">
     <Button small {reason} onclick={onopen}>Open…</Button>
     <Confirm
-      action="Use the files of {computer}"
+      action="Use these files"
       sentence="Stops {name}, and lets it continue with the files of {computer} as of {when}. The present files stay in the history."
       {reason}
       line={commandLineOf("data.restore", name, shortSnapshot(id))}

@@ -66,7 +66,8 @@
       </span>
       <p>
         <strong class={isNotice(problem) ? "aside" : "what"}>{problem.text}</strong>
-        {#if problem.detail !== ""}<span class="quiet">{problem.detail}</span>{/if}
+        {#if problem.detail !== ""}<span class="quiet">{problem.detail.replaceAll("`", "")}</span
+          >{/if}
       </p>
       <div class="remedies">
         {#if problem.since !== null}

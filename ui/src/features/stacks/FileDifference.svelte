@@ -3,6 +3,7 @@
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
   import Diff from "$design/Diff.svelte";
+  import Folded from "$design/Folded.svelte";
   import Section from "$design/Section.svelte";
   import Plan from "$features/import/Plan.svelte";
   import { joinList } from "$lib/format/text";
@@ -43,13 +44,15 @@
 
 {#if diffs.length > 0}
   <Section title="The file differs from what runs" card>
-    <p class="quiet">Lines with − are only in the file. Lines with + are only in Covey.</p>
-    <Diff files={diffs} />
+    <Folded label="Show the changes in {files}"
+      ><p class="quiet">Lines with − are only in the file. Lines with + are only in Covey.</p>
+      <Diff files={diffs} /></Folded
+    >
     <div>
       <Button small onclick={() => (isPlanOpen = true)}>Use the file…</Button>
       <Confirm
         action="Overwrite"
-        sentence="Overwrites {files} with the text that runs. The lines with − are lost."
+        sentence="Overwrites {files} with the text that runs. Lines that are only in the file are lost."
         line="covey stack save {name}"
         onconfirm={save}>Save to the file…</Confirm
       >

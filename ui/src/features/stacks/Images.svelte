@@ -114,6 +114,22 @@
             onconfirm={() => follow("Undoing the update…", undoUpdate(name, undo))}
             >Undo this update…</Confirm
           >
+          {#if undo.with_data}
+            {@const imagesOnly = { ...undo, with_data: false }}
+            <Confirm
+              action="Use the old images"
+              sentence="{undoSentence(
+                name,
+                imagesOnly,
+                [],
+                now(),
+              )} Your data stays as it is, but old software can't always read newer data."
+              {reason}
+              line="covey agent rollback {name} {undo.version}"
+              onconfirm={() => follow("Undoing the update…", undoUpdate(name, imagesOnly))}
+              >Undo images only…</Confirm
+            >
+          {/if}
         </div>
       {/if}
       <UpdateChoice {name} {view} onsaved={reload} />

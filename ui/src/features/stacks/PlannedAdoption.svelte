@@ -11,9 +11,16 @@
 <section aria-label="Adoption">
   <p>
     {adoption.is_running
-      ? "Covey copies the data while the stack runs, and then restarts it once, on the same images and files."
+      ? "Covey takes a snapshot while the stack runs, and then restarts it once, on the same images and files."
       : "The stack doesn't run now. Covey starts it on its existing data."}
-    Your files stay where they are, and you can release the stack to Compose at any time.
+    Whichever class you choose for a mount, its files aren't moved. You can release the stack to Compose
+    later.
+  </p>
+  <p>
+    After a reboot, the stack starts only when Covey does, so make sure that Covey starts with your
+    computer. Make later changes in Covey, because <code>docker compose up</code> can take the stack
+    down. In backup scripts, use <code>covey restart</code> instead of
+    <code>docker compose start</code>, which can leave a service off.
   </p>
   {#if adoption.differences.length > 0}
     <h3>The file differs from the containers</h3>

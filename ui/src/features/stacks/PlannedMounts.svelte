@@ -16,7 +16,7 @@
   function describe({ reason, bytes: size, needed_bytes: needed }: PlannedMount): string {
     const sentence = `${reason.charAt(0).toUpperCase()}${reason.slice(1)}.`;
     if (!size) return sentence;
-    const space = needed === null ? "" : `, or ${bytes(needed)} on each computer with a snapshot`;
+    const space = needed === null ? "" : `; with a snapshot, it needs ${bytes(needed)}`;
     return `${sentence} ${bytes(size)}${space}.`;
   }
 </script>

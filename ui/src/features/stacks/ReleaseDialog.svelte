@@ -56,7 +56,7 @@
         {#if preview.diffs.length > 0}
           <CheckField
             label="Write these changes to your files"
-            hint="The stack last ran with them. Without them, Compose may run old software on newer data. Each file gets a backup."
+            hint="The stack last ran with them. Without them, Compose may run old software on newer data. Each old file is kept as NAME.before-release-TIME, with any passwords in it."
             bind:checked={writesFiles}
           />
           <Diff files={preview.diffs} />
@@ -64,6 +64,10 @@
         {#each preview.obstacles as obstacle, index (index)}
           <p class="bad" role="alert">{name} can't be released: {obstacle.replaceAll("`", "")}.</p>
         {/each}
+      {:else if stage === "done"}
+        <p class="quiet">
+          You may remove any stopped containers with <code>before-covey</code> in their names.
+        </p>
       {/if}
     {:else if error === null}
       <p class="quiet">Comparing the stack with its files…</p>

@@ -112,7 +112,11 @@ pub(super) fn login_advice(image: &str, error: &str) -> String {
     if !["unauthorized", "denied", "no basic auth"].iter().any(|word| error.contains(word)) {
         return String::new();
     }
-    format!(" (if it is private, run `covey registry login {}`)", ImageName::parse(image).registry)
+    format!(
+        " (if it is private, run `covey registry login {}`; Covey doesn't read Docker's credential \
+         helpers)",
+        ImageName::parse(image).registry
+    )
 }
 
 /// Adds the default tag to a name without tag and digest, for which Docker would pull every tag.

@@ -33,8 +33,12 @@ pub(crate) async fn plan_file(
         origin.configure(&mut options, &containers);
         file = Some(origin.file);
     }
-    let file =
-        file.ok_or_else(|| "no container of this stack names its compose file".to_owned())?;
+    let cause = if containers.is_empty() {
+        "no container belongs to a stack of this name, so its compose file is unknown"
+    } else {
+        "no container of this stack names its compose file"
+    };
+    let file = file.ok_or_else(|| cause.to_owned())?;
     if let Some(home) = env::home_dir() {
         options.environment.entry("HOME".to_owned()).or_insert_with(|| home.display().to_string());
     }
