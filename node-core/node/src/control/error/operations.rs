@@ -14,6 +14,9 @@ impl BackupError {
             "The newest snapshot was exported."
         } else if matches!(self, Self::Unconfirmed { .. }) {
             "The outcome is unknown."
+        } else if matches!(self, Self::NotReplaced { .. }) {
+            // Original folders stay partly written if another program interferes.
+            "No file was lost."
         } else {
             "Nothing was changed."
         }
