@@ -51,9 +51,10 @@ fn failed_adoption_is_undone_and_the_next_keeps_the_running_image() {
     assert_private_files(&desk, "first");
 }
 
-#[test]
-fn compose_by_habit_loses_nothing_and_is_reported() {
-    let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
+on_each_engine! { compose_by_habit_loses_nothing_and_is_reported }
+
+fn compose_by_habit_loses_nothing_and_is_reported(engine: EngineKind) {
+    let Some((home, desk)) = Household::new(engine) else { return };
     let file = start_notes(&home, &desk, NOTES);
     desk.node.cli_ok(&["adopt", "notes", "--yes"]);
     let writer = desk.site(8080).writer();

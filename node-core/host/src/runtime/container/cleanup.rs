@@ -17,7 +17,7 @@ use tokio::{
 
 use super::{
     CHECK_INTERVAL, ENGINE_RESTART_TIMEOUT, RETRY_INTERVAL,
-    engine::{Engine, EngineError, NODE_LABEL, no_response, node_filter},
+    engine::{Engine, EngineError, NODE_LABEL, no_response},
 };
 use crate::{
     leftovers::{LeftoverOrigin, Leftovers},
@@ -266,6 +266,6 @@ impl Engine {
 
     /// Returns the containers of a node, ended ones included.
     async fn containers_of(&self, node: NodeId) -> Result<Vec<OwnContainer>, EngineError> {
-        self.get(&format!("/containers/json?all=true&filters={}", node_filter(node))).await
+        self.containers(Some(node)).await
     }
 }

@@ -123,7 +123,18 @@ impl Engine {
     /// Creates a container; `request` describes it.
     pub(super) async fn create(&self, name: &str, request: &Value) -> Result<(), EngineError> {
         let path = format!("/containers/create?name={name}");
-        self.call(Method::POST, &path, Some(request)).await.map(drop)
+        let result = self.call(Method::POST, &path, Some(request)).await;
+
+        // A power loss in the middle of a creation leaves Podman with storage that holds the name,
+        // but belongs to no container.
+        if let Err(EngineError::Reported(error)) = &result
+            && let Some(id) = holder_of_name(error)
+            && matches!(self.state(id).await, Err(EngineError::Missing(_)))
+        {
+            self.call(Method::DELETE, &format!("/containers/{id}"), None).await?;
+            return self.call(Method::POST, &path, Some(request)).await.map(drop);
+        }
+        result.map(drop)
     }
 
     pub(super) async fn start(&self, name: &str) -> Result<(), EngineError> {
@@ -204,6 +215,22 @@ impl Engine {
     pub(super) async fn get<T: DeserializeOwned>(&self, path: &str) -> Result<T, EngineError> {
         let body = self.call(Method::GET, path, None).await?;
         serde_json::from_slice(&body).map_err(no_response)
+    }
+
+    /// Lists the containers, ended ones included: all of them, or those of one node.
+    ///
+    /// Docker may still list a container that it has removed, without a name. Such entries are
+    /// left out, because nobody can stop or remove them.
+    pub(super) async fn containers<T: DeserializeOwned>(
+        &self,
+        node: Option<NodeId>,
+    ) -> Result<Vec<T>, EngineError> {
+        let filter = node.map(|node| format!("&filters={}", node_filter(node))).unwrap_or_default();
+        let mut entries: Vec<Value> =
+            self.get(&format!("/containers/json?all=true{filter}")).await?;
+
+        entries.retain(|entry| entry.get("Names") != Some(&Value::Array(Vec::new())));
+        serde_json::from_value(entries.into()).map_err(no_response)
     }
 
     /// Sends a request, and returns the whole response.
@@ -355,6 +382,15 @@ impl From<EngineError> for ProgramStartError {
             }
         }
     }
+}
+
+/// Returns the id in Podman's error for a container name that is taken.
+fn holder_of_name(error: &str) -> Option<&str> {
+    const ID_LEN: usize = 64;
+
+    let (_, rest) = error.split_once("is already in use by ")?;
+    let id = rest.trim_start_matches('"').get(..ID_LEN)?;
+    id.bytes().all(|byte| byte.is_ascii_hexdigit()).then_some(id)
 }
 
 #[cfg(test)]

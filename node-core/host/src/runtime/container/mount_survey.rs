@@ -63,7 +63,7 @@ impl MountSurvey {
     pub async fn take() -> io::Result<Self> {
         let Ok(engine) = Engine::find().await else { return Ok(Self::default()) };
 
-        let containers = engine.get("/containers/json?all=true").await.map_err(io::Error::other)?;
+        let containers = engine.containers(None).await.map_err(io::Error::other)?;
         let list: SurveyedVolumes = engine.get("/volumes").await.map_err(io::Error::other)?;
         Ok(Self { containers, volumes: list.volumes.unwrap_or_default() })
     }

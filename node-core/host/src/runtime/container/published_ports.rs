@@ -108,7 +108,7 @@ impl ReservedPorts {
     }
 
     async fn scan(&mut self, engine: &Engine) -> Result<BTreeSet<u16>, EngineError> {
-        let containers: Vec<ListedPublisher> = engine.get("/containers/json?all=true").await?;
+        let containers: Vec<ListedPublisher> = engine.containers(None).await?;
         self.stated.retain(|id, _| containers.iter().any(|container| container.id == *id));
 
         let mut own = BTreeSet::new();

@@ -62,6 +62,35 @@ async fn error_of_a_pull_is_that_of_the_engine() {
     assert_eq!(requests[0], "POST /images/create?fromImage=ada/notes:latest HTTP/1.1");
 }
 
+#[tokio::test]
+async fn removed_container_that_the_engine_still_lists_is_left_out() {
+    let folder = tempfile::tempdir().unwrap();
+    let (engine, _requests) = engine(&folder, [("200 OK", r#"[{"Names":[]},{"Names":["/db"]}]"#)]);
+
+    let containers: Vec<serde_json::Value> = engine.containers(None).await.unwrap();
+
+    assert_eq!(containers, [serde_json::json!({ "Names": ["/db"] })]);
+}
+
+#[tokio::test]
+async fn name_is_taken_from_a_half_created_container_only() {
+    let taken = concat!(
+        r#"{"message":"creating container storage: the container name db is already in use by "#,
+        r#"0ff945065a44369c85df6a886df250d790b1110e479c055dc4c0c429116a1b00."}"#,
+    );
+    let taken = ("500 Internal Server Error", taken);
+    let stopped = ("200 OK", r#"{"State":{"Running":false,"ExitCode":0}}"#);
+    let (missing, done) = (("404 Not Found", "{}"), ("200 OK", "{}"));
+    let folder = tempfile::tempdir().unwrap();
+    let (engine, requests) = engine(&folder, [taken, stopped, taken, missing, done, done]);
+    let request = serde_json::json!({});
+
+    assert!(engine.create("db", &request).await.is_err());
+    engine.create("db", &request).await.unwrap();
+
+    assert!(requests.await.unwrap()[4].starts_with("DELETE /containers/0ff945"));
+}
+
 /// An earlier process of the node may have requested the removal before its end.
 #[tokio::test]
 async fn unremovable_container_does_not_block_the_next_start() {

@@ -152,7 +152,7 @@ impl Engine {
     }
 
     async fn listed_containers(&self) -> Result<Vec<ListedContainer>, EngineError> {
-        let mut containers: Vec<ListedContainer> = self.get("/containers/json?all=true").await?;
+        let mut containers: Vec<ListedContainer> = self.containers(None).await?;
         for container in &mut containers {
             if container.is_active() && container.label(NODE_LABEL).is_none() {
                 self.resolve_volumes(container).await;
@@ -279,7 +279,8 @@ impl ListedContainer {
     }
 
     fn is_active(&self) -> bool {
-        !["created", "configured", "exited", "stopped", "dead"].contains(&self.state.as_str())
+        !["created", "configured", "exited", "stopped", "removing", "dead"]
+            .contains(&self.state.as_str())
     }
 
     fn name(&self) -> &str {

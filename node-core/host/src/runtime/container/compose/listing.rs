@@ -125,7 +125,7 @@ impl ComposeEngine {
     /// Returns all containers, oldest first.
     pub(super) async fn container_entries(&self) -> io::Result<Vec<ContainerEntry>> {
         let mut entries: Vec<ContainerEntry> =
-            self.0.get("/containers/json?all=true").await.map_err(io::Error::other)?;
+            self.0.containers(None).await.map_err(io::Error::other)?;
         entries.sort_by(|a, b| (a.created, &a.id).cmp(&(b.created, &b.id)));
         Ok(entries)
     }

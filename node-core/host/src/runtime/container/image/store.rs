@@ -203,7 +203,7 @@ impl ImageStore {
     }
 
     pub(super) async fn containers(&self) -> Result<Vec<ImageUser>, EngineError> {
-        self.engine.get("/containers/json?all=true").await
+        self.engine.containers(None).await
     }
 
     async fn newest(&self, image: &PinnedImage) -> Result<NewestImage, ImageError> {

@@ -137,7 +137,7 @@ impl Engine {
 
     /// Removes a network whose setting `key` differs from the file, unless a container needs it.
     async fn remove_outdated_network(&self, name: &str, key: &str) -> Result<(), EngineError> {
-        let containers: Vec<Value> = self.get("/containers/json?all=true").await?;
+        let containers: Vec<Value> = self.containers(None).await?;
         let members: Vec<&Value> = containers.iter().filter(|it| is_member(it, name)).collect();
         let is_discarded = |container: &Value| {
             container.get("Labels").and_then(|labels| labels.get(NODE_LABEL)).is_some()
@@ -175,7 +175,7 @@ impl Engine {
             return Ok(());
         }
 
-        let containers: Vec<Value> = self.get("/containers/json?all=true").await?;
+        let containers: Vec<Value> = self.containers(None).await?;
         for network in &networks {
             if let Some(name) = network.get("Name").and_then(Value::as_str)
                 && !claimed.iter().any(|claim| **claim == *name)

@@ -53,6 +53,7 @@ fn stack_guards_its_data_at_home_and_its_names_everywhere() {
         (json!({ "Mounts": [{ "Name": "shop_up", "RW": true }] }), [true, false]),
         (json!({ "Mounts": [{ "Source": "/tv", "RW": true }] }), [false; 2]),
         (json!({ "State": "exited", "Mounts": [{ "Source": "/db", "RW": true }] }), [false; 2]),
+        (json!({ "State": "removing", "Mounts": [{ "Source": "/db", "RW": true }] }), [false; 2]),
         (json!({ "State": "exited", "Labels": labels }), [true; 2]),
         (json!({ "State": "exited", "Labels": labels, "Names": [RENAMED_SUFFIX] }), [false; 2]),
     ] {
