@@ -12,7 +12,7 @@ use covey_types::{
 
 use super::Host;
 use crate::runtime::{
-    container::places::volume_folders,
+    container::places::{check_volume_links, volume_folders},
     folders::{GrantNeed, PlaceGrant},
 };
 
@@ -203,6 +203,8 @@ impl Host {
     ///
     /// A snapshot or a container has put a link in place of one.
     pub async fn check_mount_links(&self, project: &Project) -> io::Result<()> {
+        check_volume_links(&self.inner.programs.folders, project).await?;
+
         let project = project.clone();
         self.inner.on_disk(move |folders| folders.check_mount_links(&project)).await
     }

@@ -1,18 +1,18 @@
 //! Knowledge of the engine that the places of data folders need.
 
-use std::{collections::BTreeMap, io, path::PathBuf};
+use std::{collections::BTreeMap, io, path::PathBuf, sync::Arc};
 
 use covey_types::agent::{ExitReason, Project};
 use hyper::Method;
 use serde::Deserialize;
 use serde_json::json;
-use tokio::runtime::Handle;
+use tokio::{runtime::Handle, task::spawn_blocking};
 
 use super::{
     engine::{Engine, EngineError},
     writers::writer_of,
 };
-use crate::runtime::folders::{PlaceGrant, data_sources};
+use crate::runtime::folders::{DataFolders, PlaceGrant, data_sources};
 
 /// Description of a volume.
 #[derive(Debug, Deserialize)]
@@ -39,6 +39,29 @@ pub(crate) async fn volume_folders(project: &Project) -> io::Result<BTreeMap<Str
         }
     }
     Ok(folders)
+}
+
+/// Checks that no link in the data of a stack redirects a volume that stands for a folder
+/// (`o: bind`). Volumes that are data have their grants for that.
+pub(crate) async fn check_volume_links(
+    folders: &Arc<DataFolders>,
+    project: &Project,
+) -> io::Result<()> {
+    for source in project.mount_sources() {
+        if !has_engine_name(project, source) || project.data_path(source).is_some() {
+            continue;
+        }
+
+        let name = project.engine_source(source);
+        let volume = find_engine().await?.get::<VolumeLocation>(&format!("/volumes/{name}")).await;
+        let Ok(volume) = volume else { continue };
+        let own_folder = volume.mountpoint.clone();
+        let Some(path) = volume.folder(name).ok().filter(|it| *it != own_folder) else { continue };
+
+        let folders = Arc::clone(folders);
+        spawn_blocking(move || folders.resolve_path(&path)).await??;
+    }
+    Ok(())
 }
 
 /// Creates the volume of a grant, if it has one. A volume with a name from Compose gets its labels.

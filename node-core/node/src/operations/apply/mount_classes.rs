@@ -1,7 +1,9 @@
 //! Classes for the mounts of a plan.
 
 use covey_core::node::NodeView;
-use covey_import::{ClusterContents, ComputerFacts, ExistingAgent, ImportPlan, ImportedAgent};
+use covey_import::{
+    ClusterContents, ComputerFacts, ExistingAgent, ImportPlan, ImportedAgent, MountKind,
+};
 use covey_types::{
     Name,
     agent::{AgentSpec, MountClass, Project, Runtime, SystemPath},
@@ -102,6 +104,15 @@ async fn gather(
 
     let mut computer = mount_facts::gather(node, &project, sources, stacks).await;
     for (source, facts) in &mut computer.mounts {
+        // The plan would record the target of a link from a snapshot as the place of the mount.
+        if !facts.path.is_empty() && facts.path != *source {
+            let record = stored.and_then(|it| it.mounts.get(source)).cloned().unwrap_or_default();
+            project.mounts = [(source.clone(), record)].into();
+            if let Err(error) = node.parts.host.check_mount_links(&project).await {
+                facts.kind = MountKind::Unavailable(error.to_string());
+            }
+        }
+
         if agent.mount_choices.get(source) == Some(&MountClass::Data) {
             mount_facts::measure(node, facts).await;
         }

@@ -21,6 +21,7 @@ use crate::runtime::{
     container::{
         engine::{Engine, EngineError, NODE_LABEL},
         mount_survey,
+        places::check_volume_links,
     },
     lifecycle::ProgramStartError,
     programs::Programs,
@@ -147,10 +148,12 @@ pub(super) async fn find_sources(
     agent: &Name,
     project: &Project,
 ) -> Result<MountSources, ProgramStartError> {
+    let refusal = |error: io::Error| ProgramStartError::CannotRun(error.to_string());
+    check_volume_links(&programs.folders, project).await.map_err(refusal)?;
+
     let (folders, agent, project) = (Arc::clone(&programs.folders), agent.clone(), project.clone());
     let search = task::spawn_blocking(move || MountSources::find(&folders, &agent, &project));
-    let result = search.await.map_err(io::Error::other)?;
-    result.map_err(|error| ProgramStartError::CannotRun(error.to_string()))
+    search.await.map_err(io::Error::other)?.map_err(refusal)
 }
 
 /// Describes a volume that `parent` lacks so far, and whose mount would cover files of another one.

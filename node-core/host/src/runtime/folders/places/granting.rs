@@ -76,6 +76,7 @@ impl DataFolders {
             let grant = self.examine(name, request, record.active.get(&data_path))?;
             grants.insert(data_path, grant);
         }
+        check_separate_volumes(&grants)?;
 
         self.update_places(name, |record| {
             for (key, grant) in &grants {
@@ -183,9 +184,13 @@ impl DataFolders {
             return Err(refuse(&format!("the disk at {} is not mounted", point.display())));
         }
 
-        // People move the whole folder of their engine, with all volumes.
+        // People move the whole folder of their engine, with all volumes. Any other link to a
+        // volume may come from a container or a snapshot.
+        let may_move = grant.volume.as_ref().is_some_and(|volume| {
+            probe.links.is_empty() || probe.path.ends_with(format!("{volume}/_data"))
+        });
         let is_moved = |active: &PlaceGrant| {
-            grant.volume.is_some() && active.volume == grant.volume && active.path != probe.path
+            may_move && active.volume == grant.volume && active.path != probe.path
         };
         if let Some(active) = active.filter(|active| !is_moved(active)) {
             active.check_path(&probe)?;
@@ -236,4 +241,27 @@ impl DataFolders {
 
 fn precopy_owner(name: &Name) -> String {
     format!("precopy/{name}")
+}
+
+/// Refuses a volume whose folder overlaps another place. A snapshot would have two versions of the
+/// same files, and writing one could make the other unreachable.
+fn check_separate_volumes(grants: &Grants) -> io::Result<()> {
+    let writable = || grants.values().filter(|grant| grant.is_writable());
+
+    for grant in writable() {
+        let Some(volume) = &grant.volume else { continue };
+        let overlaps = |other: &&PlaceGrant| {
+            other.volume != grant.volume
+                && (other.path.starts_with(&grant.path) || grant.path.starts_with(&other.path))
+        };
+        if let Some(other) = writable().find(overlaps) {
+            return Err(io::Error::other(format!(
+                "the volume {volume} shares its files with {}. Mount its folder {} by that path, \
+                 or let the inner of the two stay here",
+                other.path.display(),
+                grant.path.display()
+            )));
+        }
+    }
+    Ok(())
 }

@@ -54,7 +54,7 @@ impl DataFolders {
     }
 
     /// Describes `path`; fails if a link leads out of a place that is, or was, writable.
-    pub(super) fn resolve_path(&self, path: &Path) -> io::Result<PathProbe> {
+    pub(crate) fn resolve_path(&self, path: &Path) -> io::Result<PathProbe> {
         let probe = self.reach(|files| files.probe(path, 0))?;
 
         for (name, _) in self.catalogs() {

@@ -6,7 +6,7 @@ use std::{
     os::unix::fs::{lchown, symlink},
 };
 
-use covey_types::agent::{DataSetId, DataStart};
+use covey_types::agent::{DataSetId, DataStart, MountRecord};
 
 use super::{Computer, MOUNTS, completes_within, name};
 use crate::runtime::folders::GrantNeed;
@@ -113,6 +113,36 @@ fn write_and_grant_follow_only_the_owners_links() {
     if lchown(home.path("own"), Some(4321), None).is_ok() {
         assert!(!writes("own/new/.env"));
     }
+}
+
+#[test]
+fn grant_of_a_volume_follows_no_new_link() {
+    let home = Computer::new();
+    let mut project = home.project("state");
+    project.mounts.insert("files".into(), MountRecord::default());
+    project.services.get_mut("app").unwrap().volumes.push("files:/files".into());
+    let volumes = BTreeMap::from([("files".to_owned(), home.path("db"))]);
+    home.folders.grant(&name(), &project, &volumes).unwrap();
+    home.folders.open(&name(), &DataStart::empty(DataSetId(1)), &[], Some(&project)).unwrap();
+
+    home.shell("cd user; mv db other; ln -s other db");
+
+    let error = home.folders.grant(&name(), &project, &volumes).unwrap_err();
+    assert!(error.to_string().contains("new links"));
+}
+
+#[test]
+fn volume_within_another_place_is_refused() {
+    let home = Computer::new();
+    let mut project = home.project("db");
+    project.mounts.insert("files".into(), MountRecord::default());
+    project.services.get_mut("app").unwrap().volumes.push("files:/files".into());
+    home.shell("mkdir user/db/inner");
+    let volumes = BTreeMap::from([("files".to_owned(), home.path("db/inner"))]);
+
+    let error = home.folders.grant(&name(), &project, &volumes).unwrap_err();
+
+    assert!(error.to_string().contains("shares its files"));
 }
 
 /// Returns a computer with the data in the node's own folder, and the listing of that data.
