@@ -75,7 +75,8 @@ fn watchdog_stops_only_the_stacks_that_can_fail_over(engine: EngineKind) {
     desk.node.cli_ok(&["move", "wiki", attic.node.name()]);
 
     for signal in [Signal::STOP, Signal::KILL] {
-        desk.node.cli_ok(&["move", "wiki", desk.node.name()]);
+        // A thawed node takes no agent until it has caught up with the other.
+        desk.node.await_cli(&["move", "wiki", desk.node.name()]);
         attic.node.await_running_on("wiki", &desk.node);
         let writer = desk.site(8080).writer();
         attic.await_fresh_copy("wiki");
