@@ -60,6 +60,11 @@ impl ImageStore {
         for tag in tags {
             self.engine.remove_tag(tag).await?;
         }
+
+        // Podman also knows the image by the digest with which it was pulled.
+        if self.engine.local_image(id).await?.is_some_and(|rest| rest.tags().next().is_none()) {
+            self.engine.remove_tag(id).await?;
+        }
         Ok(())
     }
 
