@@ -8,7 +8,7 @@ use covey_cluster::{
         DataHistory, ImageState, ImagesView, ProblemKind, SnapshotStanding, SpecVersionState,
         SpecVersionView,
     },
-    await_eq, await_state, until,
+    await_eq, await_ok, await_state, until,
 };
 
 const COMPOSE_FILE: &str = "
@@ -149,7 +149,8 @@ fn only_pulled_images_without_a_version_are_removed(engine: EngineKind) {
         let list_later = || {
             hour += 1;
             clock.set(1, hour);
-            desk.engine.run(&["images"])
+            // Podman fails if an image goes away while it lists them.
+            await_ok("the engine lists its images", || desk.engine.try_run(&["images"]))
         };
         await_state("the image is removed", list_later, |list| !list.contains(image))
     };
