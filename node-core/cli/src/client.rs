@@ -71,9 +71,9 @@ const PROOF_TIMEOUT: Duration = Duration::from_secs(10);
 /// Maximum size of a proof in bytes. The limit leaves room for the error page of an unrelated
 /// program that listens on the port.
 const MAX_PROOF_LEN: usize = 4 << 10;
-/// Maximum size of a response in bytes: a thousand events or log lines are about 1 MiB, and the
-/// response of an agent is limited as well.
-const MAX_RESPONSE_LEN: usize = 16 << 20;
+/// Maximum size of a response in bytes. The largest is an export of metrics, with up to 1 MiB for
+/// each agent.
+const MAX_RESPONSE_LEN: usize = 256 << 20;
 
 impl Client {
     /// Returns a client of the node that runs with the data folder `data`.

@@ -10,6 +10,7 @@ mod errors;
 mod frames;
 mod https;
 mod messages;
+mod metrics;
 mod minority;
 mod panics;
 mod recovery;

@@ -1,22 +1,27 @@
 //! Exports metrics as text for other programs.
 
-use covey_core::monitor::{Metric, Point, SeriesQuery};
+use covey_core::monitor::{Metric, Point, SeriesQuery, SubjectSeries};
 use covey_os::clock;
 use covey_types::{
     NodeId, Wall,
     alert::{MetricSubject, Subject},
 };
+use futures::future::try_join_all;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use ts_rs::TS;
 
 use super::{
-    ApiResult, Control, MetricsWindow, live_members, query_nodes, select_metrics, series_in,
+    ApiResult, Control, ErrorCode, MetricsWindow, live_members, select_metrics, series_in,
 };
 use crate::{
     base::csv,
-    observe::monitor::{MetricQuery, SeriesSubjects},
+    observe::monitor::{MetricQuery, MetricResponse, SeriesSubjects},
 };
+
+/// Maximum number of points of one node, because an export is held in memory. With the default
+/// steps, it suffices for about 150 agents.
+const MAX_NODE_POINTS: u64 = 500_000;
 
 /// Exports the metrics of every member that is up.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -70,6 +75,13 @@ struct MetricsRow<'a> {
     point: Point,
 }
 
+/// Series of one node in a part of the exported range.
+struct SeriesPage {
+    /// Start of the first step, in seconds since the Unix epoch.
+    from: u64,
+    subjects: Vec<SubjectSeries>,
+}
+
 pub(crate) async fn export(control: &Control, request: ExportMetrics) -> ApiResult<MetricsExport> {
     let ExportMetrics { format, subject_kind, metrics, span_s, step_s } = request;
     let window = MetricsWindow::new(clock::wall(), span_s, step_s)?;
@@ -81,54 +93,95 @@ pub(crate) async fn export(control: &Control, request: ExportMetrics) -> ApiResu
     };
     let includes_agent_defined = metrics.is_none();
     let metrics = select_metrics(metrics, subject_kind)?;
+    let query = SeriesQuery { own: includes_agent_defined, ..window.to_query(metrics) };
+
     let members = live_members(control).await?;
-    let nodes: Vec<NodeId> = members.iter().map(|(node, _)| *node).collect();
-    let query = MetricQuery::Series(
-        subjects,
-        SeriesQuery { own: includes_agent_defined, ..window.to_query(metrics) },
-    );
-    let responses = query_nodes(control, &nodes, &query).await?;
-    let silent_nodes = responses.iter().filter(|(_, response)| response.is_none());
-    let silent_nodes = silent_nodes.map(|(node, _)| *node).collect();
-    let mut text = ExportText::new(format);
-    for ((node, response), (_, name)) in responses.into_iter().zip(&members) {
-        for subject_series in response.into_iter().flat_map(series_in) {
-            for (metric, points) in &subject_series.series {
-                for (index, point) in (0_u64..).zip(points) {
-                    let Some(point) = *point else { continue };
-                    let second = window.from + index * u64::from(window.step);
-                    let at = Wall(second * 1_000);
-                    let node = (node, name.as_str());
-                    text.add(&MetricsRow {
-                        at,
-                        node,
-                        subject: &subject_series.subject,
-                        metric: *metric,
-                        point,
-                    });
+    let reads: Vec<_> =
+        members.iter().map(|(node, _)| read_pages(control, *node, &subjects, &query)).collect();
+    let responses = try_join_all(reads).await?;
+
+    let mut text = ExportText::new(format, window.step);
+    let mut silent = Vec::new();
+    for ((node, name), pages) in members.iter().zip(responses) {
+        let Some(pages) = pages else {
+            silent.push(*node);
+            continue;
+        };
+        for page in pages {
+            text.add_page((*node, name), &page, window.step);
+        }
+    }
+    Ok(MetricsExport { version: MetricsExport::VERSION, text: text.finish(), silent })
+}
+
+/// Reads the series of a node in as many responses as they need, oldest first. Returns `None` if
+/// a response is missing.
+async fn read_pages(
+    control: &Control,
+    node: NodeId,
+    subjects: &SeriesSubjects,
+    query: &SeriesQuery,
+) -> ApiResult<Option<Vec<SeriesPage>>> {
+    let mut pages = Vec::new();
+    let mut steps_read = 0;
+    let mut steps_per_page = query.count;
+
+    while steps_read < query.count {
+        let from = query.from + u64::from(steps_read) * u64::from(query.step);
+        let count = steps_per_page.min(query.count - steps_read);
+        let range = SeriesQuery { from, count, ..query.clone() };
+        let request = MetricQuery::Series(subjects.clone(), range);
+
+        match control.node.parts.rpc.query(node, &request).await {
+            None => return Ok(None),
+            Some(MetricResponse::TooMuch { points, max }) if count == 1 => {
+                return Err(ErrorCode::TooManyPoints { points, max }.into());
+            }
+            Some(MetricResponse::TooMuch { points, .. }) => {
+                let points = (points / u64::from(count)).saturating_mul(query.count.into());
+                if points > MAX_NODE_POINTS {
+                    return Err(ErrorCode::TooManyPoints { points, max: MAX_NODE_POINTS }.into());
                 }
+                steps_per_page = count.div_ceil(2);
+            }
+            Some(response) => {
+                pages.push(SeriesPage { from, subjects: series_in(response) });
+                steps_read += count;
             }
         }
     }
-    Ok(MetricsExport {
-        version: MetricsExport::VERSION,
-        text: text.finish(window.step),
-        silent: silent_nodes,
-    })
+    Ok(Some(pages))
 }
 
+/// Text of an export so far. As a tree of values, JSON would take several times the memory.
 enum ExportText {
     Csv(String),
-    Json(Vec<serde_json::Value>),
+    Json(String),
 }
 
 impl ExportText {
     const HEADER: &str = "version,time,node,node_name,agent,metric,unit,min,mean,max,last\r\n";
 
-    fn new(format: ExportFormat) -> Self {
+    fn new(format: ExportFormat, step_s: u32) -> Self {
         match format {
             ExportFormat::Csv => Self::Csv(Self::HEADER.to_owned()),
-            ExportFormat::Json => Self::Json(Vec::new()),
+            ExportFormat::Json => {
+                let version = MetricsExport::VERSION;
+                Self::Json(format!(r#"{{"version":{version},"step_s":{step_s},"values":["#))
+            }
+        }
+    }
+
+    /// Adds a row for each measured point of a page. `node` is the id and the name of its node.
+    fn add_page(&mut self, node: (NodeId, &str), page: &SeriesPage, step_s: u32) {
+        for SubjectSeries { subject, series } in &page.subjects {
+            for (metric, points) in series {
+                for (index, point) in (0_u64..).zip(points) {
+                    let Some(point) = *point else { continue };
+                    let at = Wall((page.from + index * u64::from(step_s)) * 1_000);
+                    self.add(&MetricsRow { at, node, subject, metric: *metric, point });
+                }
+            }
         }
     }
 
@@ -151,21 +204,24 @@ impl ExportText {
                 text.push_str(&csv::row(fields.into_iter().chain(values)));
                 text.push_str("\r\n");
             }
-            Self::Json(rows) => rows.push(json!({
-                "time": at, "node": node, "node_name": name, "agent": agent,
-                "metric": metric.name(), "unit": metric.unit(),
-                "min": min, "mean": mean, "max": max, "last": last,
-            })),
+            Self::Json(text) => {
+                let value = json!({
+                    "time": at, "node": node, "node_name": name, "agent": agent,
+                    "metric": metric.name(), "unit": metric.unit(),
+                    "min": min, "mean": mean, "max": max, "last": last,
+                });
+                if !text.ends_with('[') {
+                    text.push(',');
+                }
+                text.push_str(&value.to_string());
+            }
         }
     }
 
-    fn finish(self, step_s: u32) -> String {
+    fn finish(self) -> String {
         match self {
             Self::Csv(text) => text,
-            Self::Json(rows) => {
-                json!({ "version": MetricsExport::VERSION, "step_s": step_s, "values": rows })
-                    .to_string()
-            }
+            Self::Json(text) => text + "]}",
         }
     }
 }
@@ -186,9 +242,9 @@ mod tests {
         };
 
         let [csv, json] = [ExportFormat::Csv, ExportFormat::Json].map(|format| {
-            let mut text = ExportText::new(format);
+            let mut text = ExportText::new(format, 5);
             text.add(&row);
-            text.finish(5)
+            text.finish()
         });
 
         let line = csv.lines().nth(1).unwrap();
