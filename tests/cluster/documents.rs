@@ -161,7 +161,9 @@ fn command_lines_of_the_documents_run() {
 
             let (succeeded, output) = node.shell(folder.path(), &script);
 
-            assert!(succeeded, "{page}:{line}, on {}:\n{output}", node.name());
+            // The failed command comes first, because the output before it can be long.
+            let (before, last) = output.rsplit_once("\n+ ").unwrap_or(("", &output));
+            assert!(succeeded, "{page}:{line}, on {}: {last}\nafter:\n{before}", node.name());
         }
         for agent in kitchen.agents() {
             kitchen.cli_ok(&["agent", "rm", agent.id.as_str()]);
