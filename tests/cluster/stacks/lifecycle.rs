@@ -8,6 +8,7 @@ use covey_cluster::{
 use rustix::process::Signal;
 
 /// `web` stores rows. `clock` prints one number after the other, and never writes to its volume.
+/// It crashes while its container has the file `/broken`.
 const COMPOSE_FILE: &str = r#"
 services:
   web:
@@ -21,7 +22,10 @@ services:
     container_name: clock
     restart: unless-stopped
     volumes: ["idle:/data"]
-    entrypoint: [sh, -c, 'trap exit TERM; while echo tick $$((n+=1)); do sleep 0.3; done']
+    entrypoint:
+      - sh
+      - -c
+      - trap exit TERM; until [ -e /broken ]; do echo tick $$((n+=1)); sleep 0.3; done; exit 1
 volumes:
   rows:
   idle:
@@ -32,6 +36,7 @@ on_each_engine! {
     watchdog_stops_only_the_stacks_that_can_fail_over,
     one_service_is_stopped_restarted_and_updated_alone,
     stop_by_hand_is_respected_and_reported,
+    crashing_service_restarts_alone_and_stays_stopped_after_a_failover,
 }
 
 fn restarts_of_covey_restart_no_container_and_fail_no_request(engine: EngineKind) {
@@ -177,6 +182,31 @@ fn stop_by_hand_is_respected_and_reported(engine: EngineKind) {
     assert!(is_running(&desk, "web") && !is_running(&desk, "clock"));
     desk.node.cli_ok(&["start", "wiki", "--service", "clock"]);
     await_phases(&desk, ServicePhase::Running);
+}
+
+fn crashing_service_restarts_alone_and_stays_stopped_after_a_failover(engine: EngineKind) {
+    let Some((home, mut desk)) = household_with_stack(engine) else { return };
+    let web_run = run_of(&desk, "web");
+
+    await_ok("the clock is broken", || desk.engine.try_run(&["exec", "clock", "touch", "/broken"]));
+    let problem = desk.node.await_problem(ProblemKind::AgentUnhealthy);
+    assert!(problem.detail.contains("clock keeps crashing"), "{problem:?}");
+    let attic = home.pair_second(&desk);
+    let row = desk.site(8080).add_row();
+    assert_eq!(run_of(&desk, "web"), web_run);
+
+    desk.node.cli_ok(&["stop", "wiki", "--service", "clock"]);
+    desk.node.await_no_problem(ProblemKind::AgentUnhealthy);
+    let writer = desk.site(8080).writer();
+    attic.await_fresh_copy("wiki");
+    desk.pull_plug();
+    drop(writer);
+
+    attic.node.await_running_on("wiki", &attic.node);
+    assert!(attic.site(8080).rows().contains(&row));
+    assert!(!is_running(&attic, "clock"));
+    attic.node.cli_ok(&["start", "wiki", "--service", "clock"]);
+    await_phases(&attic, ServicePhase::Running);
 }
 
 fn household_with_stack(engine: EngineKind) -> Option<(Household, Computer)> {

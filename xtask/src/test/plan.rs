@@ -65,6 +65,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::name_leases::frozen_holder",
         "::editor::changed_variable",
         "::editor::file_in_a_closed",
+        "::on_docker::crashing_service",
         "::on_docker::named_volume",
         "::on_docker::one_service_is_stopped",
         "::on_docker::stop_by_hand",
