@@ -17,7 +17,7 @@ use std::io;
 use covey_types::{Wall, agent::ExitReason};
 
 pub use self::{listing::ComposeProject, switch::OldContainer};
-pub(super) use self::{release::PLACEHOLDER_LABEL, switch::RENAMED_SUFFIX};
+pub(super) use self::{parking::PARKED_LABEL, release::PLACEHOLDER_LABEL, switch::RENAMED_SUFFIX};
 use super::engine::Engine;
 
 /// Label with the name of a container's service.

@@ -17,7 +17,10 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use super::engine::{Engine, EngineError, NODE_LABEL, no_response};
+use super::{
+    compose::PARKED_LABEL,
+    engine::{Engine, EngineError, NODE_LABEL, no_response},
+};
 
 /// Time for which the port of a removed container stays free for its next `docker compose up`.
 const RETENTION: Duration = Duration::from_hours(24);
@@ -113,7 +116,8 @@ impl ReservedPorts {
 
         let mut own = BTreeSet::new();
         for container in &containers {
-            if container.label(NODE_LABEL).is_some() {
+            // A parked container states the ports of its stack, which this node has to forward.
+            if container.label(NODE_LABEL).is_some() || container.label(PARKED_LABEL).is_some() {
                 own.extend(container.open_ports());
             } else if !self.stated.contains_key(&container.id)
                 && let Ok(found) = engine.get(&format!("/containers/{}/json", container.id)).await

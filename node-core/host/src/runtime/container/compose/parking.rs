@@ -20,7 +20,7 @@ use super::{
 use crate::runtime::container::engine::{EngineError, no_response, read};
 
 /// Label of a parked container. Its value is the image with the written files, or empty.
-pub(super) const PARKED_LABEL: &str = "covey.parked";
+pub(crate) const PARKED_LABEL: &str = "covey.parked";
 /// Addition to the names of a parked container and of its project.
 const PARKED_SUFFIX: &str = "-before-covey";
 /// Time for which parked containers are kept.

@@ -21,6 +21,7 @@ use tokio::sync::Mutex;
 
 use crate::runtime::{
     container::{
+        compose::PARKED_LABEL,
         engine::{Engine, EngineError, NODE_LABEL, node_filter},
         route::NodeRoute,
     },
@@ -140,7 +141,8 @@ impl Engine {
         let containers: Vec<Value> = self.containers(None).await?;
         let members: Vec<&Value> = containers.iter().filter(|it| is_member(it, name)).collect();
         let is_discarded = |container: &Value| {
-            container.get("Labels").and_then(|labels| labels.get(NODE_LABEL)).is_some()
+            let has_label = |name| container.get("Labels").and_then(|all| all.get(name)).is_some();
+            (has_label(NODE_LABEL) || has_label(PARKED_LABEL))
                 && container.get("State").is_some_and(|it| it != "running" && it != "paused")
         };
         if let Some(member) = members.iter().find(|member| !is_discarded(member)) {
