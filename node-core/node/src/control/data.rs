@@ -20,8 +20,7 @@ use crate::operations::backup::{
     replace,
 };
 
-/// Maximum number of files in a reply. With paths of 100 bytes, such a reply takes half of the 16
-/// MiB that a client accepts.
+/// Maximum number of files in a reply. With paths of 100 bytes, such a reply takes 8 MiB.
 pub const MAX_LISTED_FILES: u32 = 50_000;
 /// Default number of files in a reply: more than a person scrolls through.
 const DEFAULT_LIMIT: u32 = 1_000;

@@ -4,7 +4,7 @@ use std::fs;
 
 use covey_cluster::{
     EngineKind, Household, Image,
-    api::{ListFoundStacks, ProblemKind},
+    api::{DataHistory, ListFoundStacks, ProblemKind},
 };
 
 use super::{
@@ -51,7 +51,52 @@ fn failed_adoption_is_undone_and_the_next_keeps_the_running_image() {
     assert_private_files(&desk, "first");
 }
 
-on_each_engine! { compose_by_habit_loses_nothing_and_is_reported }
+on_each_engine! {
+    compose_by_habit_loses_nothing_and_is_reported,
+    old_containers_block_neither_a_new_subnet_nor_the_forwarded_port,
+}
+
+fn old_containers_block_neither_a_new_subnet_nor_the_forwarded_port(engine: EngineKind) {
+    let Some((home, desk)) = Household::new(engine) else { return };
+    let file = start_notes(&home, &desk, NOTES);
+    run_in_web(&desk, "echo text > /written");
+    desk.node.cli_ok(&["adopt", "notes", "--yes"]);
+
+    let network = "networks: { default: { ipam: { config: [{ subnet: 172.29.7.0/24 }] } } }";
+    home.write("notes/compose.yaml", &format!("{NOTES}{network}"));
+    desk.node.cli_ok(&["apply", "--yes", &file]);
+    assert!(run_in_web(&desk, "ip address").contains("172.29.7."));
+    let parked = desk.engine.run(&["ps", "-aq", "-f", "name=before-covey"]);
+    desk.engine.run(&["cp", &format!("{}:/written", parked.trim()), "-"]);
+
+    let attic = home.pair_second(&desk);
+    desk.node.await_cli(&["move", "notes", "attic"]);
+    desk.node.await_running_on("notes", &attic.node);
+    let row = desk.site(8080).add_row();
+    assert!(attic.site(8080).rows().contains(&row));
+}
+
+#[test]
+fn file_of_a_bind_mount_is_restored_by_its_absolute_path() {
+    let Some((home, desk)) = Household::new(EngineKind::Docker) else { return };
+    start_notes(&home, &desk, NOTES);
+    let write = |text| ["notes/data/a", "notes/data/b"].map(|path| home.write(path, text));
+    write("old");
+    desk.node.cli_ok(&["adopt", "notes", "--yes"]);
+    let history: DataHistory = desk.node.cli_as(&["data", "ls", "notes"]);
+    let id = &history.snapshots[0].id;
+    let restore = |path: &str| desk.node.cli(&["data", "restore", "notes", id, "--path", path]);
+    let files = write("newer");
+
+    for outside in ["notes/database/a", "notes/data/../compose.yaml"] {
+        let output = restore(&home.path(outside).to_string_lossy());
+        assert!(output.stderr.contains("snapshot has no"), "{output:?}");
+    }
+    let output = restore(&files[0]);
+
+    let texts = files.map(|file| fs::read_to_string(file).unwrap());
+    assert_eq!(texts, ["old", "newer"], "{output:?}");
+}
 
 fn compose_by_habit_loses_nothing_and_is_reported(engine: EngineKind) {
     let Some((home, desk)) = Household::new(engine) else { return };

@@ -34,7 +34,10 @@ impl BackupError {
             }
             Self::NoLeftover { .. } => "Take an id from the list of leftover files.",
             Self::Leftover { .. } => "Try again, or open that folder on its computer.",
-            Self::NoFile { .. } => "Choose another snapshot, or a path within the data folder.",
+            Self::NoFile { .. } => {
+                "Choose another snapshot, or a path within the data folder. For a bind mount of a \
+                 stack, give the absolute path."
+            }
             Self::PartOfDatabase { .. } => {
                 "Restore that whole folder, or download the file instead."
             }

@@ -11,7 +11,7 @@ use covey_types::{ContentId, Name};
 use super::{
     BackupError, DataOperationError,
     history::{History, SelectedSnapshot},
-    paths::{escape, local_folder, parse_snapshot_path, unusable_folder},
+    paths::{escape, local_folder, snapshot_path, unusable_folder},
     view::{
         FileChanges, FileListing, LeftOutPaths, ListedFile, ListedKind, PathChange, PathChangeKind,
         WrittenSnapshot,
@@ -34,7 +34,7 @@ pub(crate) async fn list(
     limit: usize,
 ) -> Result<FileListing, DataOperationError> {
     let content = &node.parts.content;
-    let path = parse_snapshot_path(path.as_deref())?.unwrap_or_default();
+    let path = snapshot_path(node, &name, path.as_deref()).await?.unwrap_or_default();
     let history = History::collect(node, &name).await?;
     let selection = history.select(snapshot.as_deref())?;
     let _guard = content.store().guard();
@@ -85,7 +85,7 @@ pub(crate) async fn download(
     path: Option<String>,
     folder: &str,
 ) -> Result<WrittenSnapshot, DataOperationError> {
-    let path = parse_snapshot_path(path.as_deref())?;
+    let path = snapshot_path(node, &name, path.as_deref()).await?;
     let folder = local_folder(folder)?;
     let content = &node.parts.content;
     let target = folder.clone();

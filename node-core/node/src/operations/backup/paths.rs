@@ -7,7 +7,10 @@ use std::{
     path::{Component, Path, PathBuf},
 };
 
-use super::BackupError;
+use covey_types::{Name, agent::Project};
+
+use super::{BackupError, DataOperationError};
+use crate::NodeHandle;
 
 /// Prefix of an escaped byte; two hexadecimal digits follow.
 const ESCAPE: &str = "\\x";
@@ -31,8 +34,32 @@ pub(crate) fn unusable_folder(folder: &Path, reason: impl Display) -> BackupErro
     BackupError::Folder { folder: folder.display().to_string(), reason: reason.to_string() }
 }
 
-/// Returns the path in a snapshot that a text names; `None` for the root.
-pub(super) fn parse_snapshot_path(text: Option<&str>) -> Result<Option<PathBuf>, BackupError> {
+/// Returns the path in a snapshot of an agent that a text names; `None` for the root. A file in a
+/// bind mount of a stack can also be named by its absolute path on the stack's computer.
+pub(super) async fn snapshot_path(
+    node: &NodeHandle,
+    name: &Name,
+    text: Option<&str>,
+) -> Result<Option<PathBuf>, DataOperationError> {
+    let name = name.clone();
+    let spec = node.read(move |node| node.spec(&name).cloned()).await?;
+
+    let in_mount = spec.and_then(|spec| path_in_mount(spec.compose_project()?, text?));
+    Ok(parse_snapshot_path(in_mount.as_deref().or(text))?)
+}
+
+/// Converts an absolute path to one in the data folder; `None` unless its innermost mount is data.
+fn path_in_mount(project: &Project, text: &str) -> Option<String> {
+    let sources = project.mounts.keys().filter(|source| source.starts_with('/'));
+    let (source, rest) = sources
+        .filter_map(|source| Some((source, Path::new(text).strip_prefix(source).ok()?)))
+        .max_by_key(|(source, _)| source.len())?;
+
+    Some(format!("{}/{}", project.data_path(source)?, rest.display()))
+}
+
+/// Parses a path relative to the root of a snapshot; `None` for the root.
+fn parse_snapshot_path(text: Option<&str>) -> Result<Option<PathBuf>, BackupError> {
     let text = text.unwrap_or_default();
     let mut relative_path = PathBuf::new();
     for part in unescape(text).components() {

@@ -25,7 +25,7 @@ use super::{
     BackupError, DataOperationError, DataOperations,
     files::{check_separable, fetch_pages, folder_error, tree_with_only_path},
     history::History,
-    paths::{local_folder, parse_snapshot_path, unusable_folder},
+    paths::{local_folder, snapshot_path, unusable_folder},
     view::SnapshotView,
 };
 use crate::{NodeHandle, base::requests::AskError};
@@ -113,7 +113,7 @@ pub(crate) async fn restore(
     snapshot: String,
     path: Option<String>,
 ) -> Result<SnapshotView, DataOperationError> {
-    let path = parse_snapshot_path(path.as_deref())?;
+    let path = snapshot_path(node, &name, path.as_deref()).await?;
     let work = restore_snapshot(node.clone(), name.clone(), snapshot, path);
     let (source, outcome) = running.run(node, [name.clone()], work).await?;
     deliver(node, name, outcome).await?;
