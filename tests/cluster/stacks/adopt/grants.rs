@@ -77,7 +77,7 @@ fn lost_home_is_replaced_and_the_stack_is_released_there() {
     attic.await_fresh_copy("notes");
 
     desk.pull_plug();
-    shell(&home, "rm -r notes");
+    shell(&home, "rm -r notes; chown 0 .");
     node.await_running_on("notes", node);
     let second = attic.site(8080).add_row();
     let take_home = ["stack", "home", "notes", "--yes"];
@@ -90,6 +90,8 @@ fn lost_home_is_replaced_and_the_stack_is_released_there() {
     home.write("notes/compose.yaml", &text.replace("\"/cache\"", "\"/cache\", \"./more:/more\""));
     node.cli_ok(&["apply", "--yes", &file]);
     node.cli_ok(&["agent", "rollback", "notes", "1"]);
+    let plan = node.cli(&["release", "notes", "--plan"]);
+    assert!(plan.stdout.contains(&format!("sudo chown $USER {file}")), "{plan:?}");
     node.await_cli(&["release", "notes", "--yes"]);
     attic.engine.compose(&file, &["up", "-d"]);
 

@@ -7,6 +7,7 @@ use covey_host::{ComposeEngine, WriterScope};
 use covey_import::{DEFAULT_FILES, FileDiff, StackSources};
 use covey_types::{Name, agent::AgentSpec};
 use serde::{Deserialize, Serialize};
+use tokio::fs::File;
 use ts_rs::TS;
 
 use super::adopt::own_volumes;
@@ -98,6 +99,7 @@ impl ReleasePlan {
         self.files = stack.sources.files_to_write();
         self.files.retain(|path, _| diffs.iter().any(|it| it.name == stack.sources.label(path)));
         self.preview.diffs = diffs;
+        self.note_files_of_root(node, &stack.sources).await;
 
         match stack_text::outside_changes(node, &stack.spec).await {
             Ok(changes) => {
@@ -107,6 +109,26 @@ impl ReleasePlan {
             Err(error) => self.preview.obstacles.push(error.to_string()),
         }
         Ok(())
+    }
+
+    /// Warns of files that Compose may be unable to read. A file that Covey creates, as on a new
+    /// home, is private to the owner of its folder.
+    async fn note_files_of_root(&mut self, node: &NodeHandle, sources: &StackSources) {
+        let mut paths = Vec::new();
+        for path in sources.files_to_write().into_keys() {
+            let probe = node.parts.host.probe_path(&path, 0).await;
+            if probe.is_ok_and(|it| it.owner == 0) && File::open(&path).await.is_err() {
+                paths.push(quoted(&path.to_string_lossy()));
+            }
+        }
+
+        if !paths.is_empty() {
+            self.note(&format!(
+                "Root owns files that Compose needs. If Compose says \"permission denied\", run \
+                 `sudo chown $USER {}`.",
+                paths.join(" ")
+            ));
+        }
     }
 
     async fn check_engine(&mut self, node: &NodeHandle) {
