@@ -30,10 +30,11 @@ use crate::{
 const PROGRESS_INTERVAL: Duration = Duration::from_millis(400);
 
 /// Habits that an adoption changes.
-const HABITS: [&str; 3] = [
+const HABITS: [&str; 4] = [
     "After a reboot, the stack starts only when Covey does: see `covey service --help`.",
     "After the adoption, use `covey apply` instead of `docker compose up`, which can take the stack down.",
     "In backup scripts, use `covey restart` instead of `docker compose start`, which can leave a service off.",
+    "They should also use `covey exec` instead of `docker exec`, which fails during a snapshot.",
 ];
 
 /// Lists the stacks of Compose, or adopts one after consent.
@@ -47,12 +48,13 @@ pub(crate) async fn adopt(client: &Client, out: &Out, args: &AdoptArgs) -> CliRe
              variables are taken from your shell"
         )));
     };
-    if plan.agents.iter().all(|agent| agent.adoption.is_none()) {
+    let adopted = plan.agents.iter().find(|agent| agent.adoption.is_some());
+    let Some(name) = adopted.map(|agent| agent.spec.name.clone()) else {
         return Err(CliError::Failed(format!(
             "{stack} cannot be adopted: either Covey has an agent of that name (choose another \
              with `--prefix`), or no container and no volume of it is here (use `covey apply`)"
         )));
-    }
+    };
 
     let description = text::describe_comparison(&plan, &comparison, false);
     if args.consent.plan || !out.json {
@@ -65,7 +67,7 @@ pub(crate) async fn adopt(client: &Client, out: &Out, args: &AdoptArgs) -> CliRe
 
     let request = StartImport { plan, replace: None, remove: None };
     super::apply(client, out, &request, comparison.steps.len()).await?;
-    out.note(&format!("Covey runs {stack} now; `covey release` hands it back to Compose"));
+    out.note(&format!("Covey runs {name} now; `covey release` hands it back to Compose"));
     Ok(())
 }
 
@@ -184,7 +186,7 @@ pub(crate) async fn release(client: &Client, out: &Out, args: &ReleaseArgs) -> C
     let text = format!("{name} is released, and stopped. Start it with:\n  {}", preview.command);
     out.result(&preview, || text);
     if write_files {
-        out.note("your old files are kept as NAME.before-release-TIME, and may contain passwords");
+        out.note("any old files are kept as NAME.before-release-TIME, and may contain passwords");
     }
     out.note("you may remove any stopped containers with `before-covey` in their names");
     Ok(())

@@ -67,7 +67,7 @@
     <Section title="Its computer is gone" card>
       <p class="quiet">
         Covey can put the stack's folders on this computer, at the same paths and with the current
-        data. You can then add bind mounts again, or release the stack.
+        data. The stack restarts once. You can then add bind mounts again, or release the stack.
       </p>
       <Button
         small

@@ -20,7 +20,9 @@
     After a reboot, the stack starts only when Covey does, so make sure that Covey starts with your
     computer. Make later changes in Covey, because <code>docker compose up</code> can take the stack
     down. In backup scripts, use <code>covey restart</code> instead of
-    <code>docker compose start</code>, which can leave a service off.
+    <code>docker compose start</code>, which can leave a service off. Also use
+    <code>covey exec</code>
+    instead of <code>docker exec</code>, which fails during a snapshot.
   </p>
   {#if adoption.differences.length > 0}
     <h3>The file differs from the containers</h3>
