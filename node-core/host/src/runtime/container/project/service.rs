@@ -11,10 +11,16 @@ use covey_types::agent::{
     ServicePhase,
 };
 use futures::future::select_all;
-use tokio::time::{Instant, sleep};
+use tokio::{
+    sync::mpsc,
+    time::{Instant, sleep},
+};
 
 use super::{
-    ProjectContainers, RunningProject, containers::ServiceExit, health::CommandCheck, volumes,
+    ProjectContainers, RunningProject,
+    containers::{ServiceExit, commands::ServiceCommand},
+    health::CommandCheck,
+    volumes,
 };
 use crate::{
     log::InstanceLog,
@@ -100,6 +106,12 @@ impl<'a> RunningService<'a> {
     /// or it has failed and cannot restart alone.
     pub(super) async fn run(&mut self) -> Result<(), ExitReason> {
         let mut commands = self.containers().commands(self.name);
+        if self.is_due {
+            self.await_prerequisites(&mut commands).await;
+            // A command waits for this start, which the engine would complete even if cancelled.
+            self.start().await.map_err(|error| start_error(self.name, error))?;
+        }
+
         loop {
             let (action, reply) = tokio::select! {
                 result = self.supervise() => return result,
@@ -109,16 +121,24 @@ impl<'a> RunningService<'a> {
         }
     }
 
+    /// Waits for the services that this one depends on, and refuses commands meanwhile.
+    async fn await_prerequisites(&self, commands: &mut mpsc::Receiver<ServiceCommand>) {
+        let prerequisites: Vec<_> = self.service.prerequisites().collect();
+        for (other, condition) in prerequisites {
+            loop {
+                let (_, reply) = tokio::select! {
+                    biased;
+                    () = self.containers().until(other, condition) => break,
+                    Some(command) = commands.recv() => command,
+                };
+                let _client_gone = reply.send(Err(format!("it waits for the service {other}")));
+            }
+        }
+    }
+
     /// Keeps the service running unless it is halted; returns only errors. Cancel safe.
     async fn supervise(&mut self) -> Result<(), ExitReason> {
         let spec = self.project.context.spec;
-        if self.is_due {
-            let prerequisites: Vec<_> = self.service.prerequisites().collect();
-            for (other, condition) in prerequisites {
-                self.containers().until(other, condition).await;
-            }
-        }
-
         let mut crash_loop: Option<CrashLoop> = None;
         loop {
             self.wait_while_halted().await?;

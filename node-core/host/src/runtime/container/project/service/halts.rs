@@ -21,9 +21,6 @@ impl RunningService<'_> {
         if self.halt() == Some(Halt::Removed) {
             return Err(format!("its container was removed; `covey restart {agent}` creates it"));
         }
-        if self.output.is_none() && self.is_due {
-            return Err("it waits for other services to start".to_owned());
-        }
 
         let InstanceContainer { engine, name: id, .. } = self.container.clone();
         if action != ServiceAction::Start {
