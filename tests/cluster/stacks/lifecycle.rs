@@ -51,9 +51,12 @@ fn restarts_of_covey_restart_no_container_and_fail_no_request(engine: EngineKind
         desk.node.await_running_on("wiki", &desk.node);
     };
 
-    for signal in [Signal::TERM, Signal::USR1, Signal::KILL] {
+    for signal in [Signal::TERM, Signal::USR1] {
         restart(&mut desk, signal);
     }
+    assert_each_tick_is_logged_once(&desk);
+
+    restart(&mut desk, Signal::KILL);
     let attic = home.pair_second(&desk);
     for signal in [Signal::USR1, Signal::KILL] {
         attic.await_fresh_copy("wiki");
@@ -65,7 +68,15 @@ fn restarts_of_covey_restart_no_container_and_fail_no_request(engine: EngineKind
     assert_eq!(writes.failures, [""; 0]);
     writes.assert_kept(&desk.site(8080));
     assert_eq!(["web", "clock"].map(|name| run_of(&desk, name)), runs);
-    assert_each_tick_is_logged_once(&desk);
+
+    // A kill may repeat or lose the lines of its moment, but the log must not begin anew.
+    let printed = desk.engine.run(&["logs", "clock"]);
+    let count_logged = |tick: &str| {
+        let lines = desk.node.agent_log("wiki", "tick");
+        lines.iter().filter(|line| line.text.ends_with(tick)).count()
+    };
+    until("the log continues", || count_logged(printed.lines().last().unwrap()) > 0);
+    assert_eq!(count_logged("tick 1"), 1);
 }
 
 fn watchdog_stops_only_the_stacks_that_can_fail_over(engine: EngineKind) {
