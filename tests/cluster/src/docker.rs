@@ -159,6 +159,23 @@ impl Docker {
         name
     }
 
+    /// Makes the image `repository:1` of a container, with a further variable such as `A=b`. Newer
+    /// versions of `docker commit` send no body, which Podman 4 refuses.
+    ///
+    /// # Panics
+    ///
+    /// If the engine refuses.
+    pub fn commit(&self, container: &str, repository: &str, variable: &str) {
+        let address = self.address();
+        let mut curl = Command::new("curl");
+        curl.args(["--unix-socket", address.trim_start_matches("unix://"), "--noproxy", "*"]);
+        curl.args(["--fail", "--header", "Content-Type: application/json", "--data", "{}"]);
+
+        let query = format!("container={container}&repo={repository}&tag=1&changes=ENV+{variable}");
+        let result = self.run_client(curl, &[&format!("http://localhost/v1.41/commit?{query}")]);
+        assert!(result.is_ok(), "{result:?}");
+    }
+
     /// Runs a command of `docker`, and returns its output.
     ///
     /// # Panics

@@ -73,8 +73,7 @@ fn standby_takes_over_with_the_registry_off(engine: EngineKind) {
     let Some((mut home, mut desk)) = household(engine) else { return };
     desk.engine.run(&["create", "--name", "base", &format!("{}/side", home.registry.address())]);
     let build = |version: &str| {
-        let change = format!("ENV VERSION={version}");
-        desk.engine.run(&["commit", "--change", &change, "base", "localhost/built:1"]);
+        desk.engine.commit("base", "localhost/built", &format!("VERSION={version}"));
     };
     build("first");
     apply(&home, &desk, &COMPOSE_FILE.replace("REGISTRY/side:latest", "localhost/built:1"));
