@@ -69,7 +69,7 @@ fn restarts_of_covey_restart_no_container_and_fail_no_request(engine: EngineKind
     writes.assert_kept(&desk.site(8080));
     assert_eq!(["web", "clock"].map(|name| run_of(&desk, name)), runs);
 
-    // A kill may repeat or lose the lines of its moment, but the log must not begin anew.
+    // A kill may repeat or lose the lines of its moment, but the log must not repeat older lines.
     let printed = desk.engine.run(&["logs", "clock"]);
     let count_logged = |tick: &str| {
         let lines = desk.node.agent_log("wiki", "tick");
