@@ -8,7 +8,7 @@ use covey_cluster::{
 use rustix::process::Signal;
 
 /// `web` stores rows. `clock` prints one number after the other, and never writes to its volume.
-/// It crashes while its container has the file `/broken`.
+/// It crashes while its container has the file `/broken`, and prints nothing while it has `/quiet`.
 const COMPOSE_FILE: &str = r#"
 services:
   web:
@@ -25,7 +25,8 @@ services:
     entrypoint:
       - sh
       - -c
-      - trap exit TERM; until [ -e /broken ]; do echo tick $$((n+=1)); sleep 0.3; done; exit 1
+      - trap exit TERM; until [ -e /broken ]; do
+        test -e /quiet || echo tick $$((n+=1)); sleep 0.3; done; exit 1
 volumes:
   rows:
   idle:
@@ -44,19 +45,24 @@ fn restarts_of_covey_restart_no_container_and_fail_no_request(engine: EngineKind
     let runs = ["web", "clock"].map(|name| run_of(&desk, name));
     let writer = desk.site(8080).writer();
     let restart = |desk: &mut Computer, signal| {
+        // A line and its position are two writes, so a kill must not fall between them.
+        if signal == Signal::KILL {
+            run_in_clock(desk, "touch /quiet");
+            assert_each_tick_is_logged_once(desk);
+            writer.await_more(2);
+        }
+
         desk.node.signal(signal);
         desk.node.await_exit(TIMEOUT);
+        run_in_clock(desk, "rm -f /quiet");
         writer.await_more(2);
         desk.node.start();
         desk.node.await_running_on("wiki", &desk.node);
     };
 
-    for signal in [Signal::TERM, Signal::USR1] {
+    for signal in [Signal::TERM, Signal::USR1, Signal::KILL] {
         restart(&mut desk, signal);
     }
-    assert_each_tick_is_logged_once(&desk);
-
-    restart(&mut desk, Signal::KILL);
     let attic = home.pair_second(&desk);
     for signal in [Signal::USR1, Signal::KILL] {
         attic.await_fresh_copy("wiki");
@@ -68,15 +74,7 @@ fn restarts_of_covey_restart_no_container_and_fail_no_request(engine: EngineKind
     assert_eq!(writes.failures, [""; 0]);
     writes.assert_kept(&desk.site(8080));
     assert_eq!(["web", "clock"].map(|name| run_of(&desk, name)), runs);
-
-    // A kill may repeat or lose the lines of its moment, but the log must not repeat older lines.
-    let printed = desk.engine.run(&["logs", "clock"]);
-    let count_logged = |tick: &str| {
-        let lines = desk.node.agent_log("wiki", "tick");
-        lines.iter().filter(|line| line.text.ends_with(tick)).count()
-    };
-    until("the log continues", || count_logged(printed.lines().last().unwrap()) > 0);
-    assert_eq!(count_logged("tick 1"), 1);
+    assert_each_tick_is_logged_once(&desk);
 }
 
 fn watchdog_stops_only_the_stacks_that_can_fail_over(engine: EngineKind) {
@@ -199,7 +197,7 @@ fn crashing_service_restarts_alone_and_stays_stopped_after_a_failover(engine: En
     let Some((home, mut desk)) = household_with_stack(engine) else { return };
     let web_run = run_of(&desk, "web");
 
-    await_ok("the clock is broken", || desk.engine.try_run(&["exec", "clock", "touch", "/broken"]));
+    run_in_clock(&desk, "touch /broken");
     let problem = desk.node.await_problem(ProblemKind::AgentUnhealthy);
     assert!(problem.detail.contains("clock keeps crashing"), "{problem:?}");
     let attic = home.pair_second(&desk);
@@ -233,6 +231,11 @@ fn household_with_stack(engine: EngineKind) -> Option<(Household, Computer)> {
 /// Returns a text that changes when a container is stopped, restarted or replaced.
 fn run_of(computer: &Computer, container: &str) -> String {
     computer.engine.run(&["inspect", "--format", "{{.State.Pid}} {{.State.StartedAt}}", container])
+}
+
+/// Runs a script in `clock`. The engine refuses that while a snapshot pauses the container.
+fn run_in_clock(computer: &Computer, script: &str) {
+    await_ok(script, || computer.engine.try_run(&["exec", "clock", "sh", "-c", script]));
 }
 
 fn is_running(computer: &Computer, container: &str) -> bool {
