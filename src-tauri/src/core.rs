@@ -150,7 +150,10 @@ async fn open(options: StartOptions) -> Result<(NodeEndpoints, OpenResources), S
     let folder = options.data_dir.clone();
     let address = options.control;
     let node = covey_node::start(options).await?;
-    let control = Control::new(node.clone());
+    // Each package has the command line beside the app.
+    let file_name = format!("covey{}", std::env::consts::EXE_SUFFIX);
+    let command_line = std::env::current_exe().ok().map(|app| app.with_file_name(file_name));
+    let control = Control::new(node.clone()).with_demo(command_line);
     let (endpoint, endpoint_file) =
         match HttpEndpoint::open_in(control.clone(), address, &folder).await {
             Ok(endpoint_and_file) => endpoint_and_file,

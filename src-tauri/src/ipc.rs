@@ -8,7 +8,7 @@
 
 use std::sync::atomic::Ordering;
 
-use covey_node::control::{ApiError, Frame};
+use covey_node::control::{ApiError, CommandRequest as _, Frame, StartDemo};
 use serde_json::Value;
 use tauri::{AppHandle, State, WebviewWindow, ipc::Channel};
 
@@ -18,16 +18,24 @@ use crate::{
     subscriptions::Subscriptions,
     switches::{self, Switch},
     tray,
+    window::demo,
 };
 
-/// Executes a command of the control interface.
+/// Executes a command of the control interface. A demo that has started gets a window.
 #[tauri::command]
 pub(crate) async fn call(
+    app: AppHandle,
     core: State<'_, Core>,
     command: String,
     args: Value,
 ) -> Result<Value, Box<ApiError>> {
-    Ok(core.local().call(command, args).await?)
+    let starts_demo = command == StartDemo::COMMAND;
+    let reply = core.local().call(command, args).await?;
+
+    if starts_demo && let Some(url) = reply.get("url").and_then(|url| url.as_str()?.parse().ok()) {
+        demo::show(&app, url);
+    }
+    Ok(reply)
 }
 
 /// Sends the frames of a topic to the page until the page unsubscribes or closes.

@@ -38,7 +38,7 @@ impl Subject {
         (Self::Connections, "Lost computers"),
         (Self::Agents, "Agents and their data"),
         (Self::Problems, "Disks, schedules and the cluster"),
-        (Self::Alerts, "Alerts by your own rules"),
+        (Self::Alerts, "Problems by your own rules"),
         (Self::Questions, "Questions"),
     ];
 }

@@ -1,6 +1,7 @@
 //! Windows of the panel: opened, hidden, and reloaded after a crash of their page.
 
 pub(crate) mod closing;
+pub(crate) mod demo;
 pub(crate) mod notice;
 
 use std::{

@@ -36,7 +36,7 @@ fn clock_that_was_an_hour_ahead_has_no_lasting_effect() {
     }
     await_run(a, |lead| lead > 1_800_000);
     set_clock_offset(&clock_file(a), "+0");
-    b.cli_ok(&["stop", "echo"]);
+    b.cli_ok(&["stop", "echo", "--wait", "0s"]);
     set_clock_offset(&clock_file(b), "+0");
 
     println!("the schedule runs again after {:?}", await_run(a, |lead| lead.abs() < 20_000));

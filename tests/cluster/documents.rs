@@ -14,7 +14,8 @@ const SUBSTITUTIONS: &[(&str, &str, &str)] = &[
         "-- python3 -m http.server 5432 --bind 127.0.0.1",
         "a server that needs no data",
     ),
-    ("covey status", "covey status || [ $? = 5 ]", "the alert about memory is a problem"),
+    ("covey demo", ": covey demo", "the tests of the demo run the commands of its guide"),
+    ("covey status", "covey status || [ $? = 5 ]", "the use of memory is a problem"),
     ("--send film.blend", "--send hello.py", "a file that is there"),
     ("--url https://api", "--wait 0s --url https://api", "the test has no internet"),
     (
@@ -54,6 +55,11 @@ const SUBSTITUTIONS: &[(&str, &str, &str)] = &[
     ),
     ("covey session start", "ended covey session start", REASON_LOAD),
     ("covey session wait", "ended covey session wait", REASON_LOAD),
+    (
+        "--for 2h --bid 10",
+        "--for 2h --bid 10; covey reservation release kitchen",
+        "later pages need the computer",
+    ),
     ("auction bid 7", "auction bid $(auction english)", REASON_PRINTED_NUMBER),
     ("auction accept 8", "auction accept $(auction dutch)", REASON_PRINTED_NUMBER),
     ("auction seal 9", "auction seal $(auction vickrey)", REASON_PRINTED_NUMBER),
@@ -137,7 +143,7 @@ set -x
 #[test]
 fn command_lines_of_the_documents_run() {
     let Some(lan) = Lan::new(2) else { return };
-    // Provokes an alert to acknowledge.
+    // Provokes a problem to dismiss.
     let settings = "programs = \"cluster\"\n[settings]\nalerts.memory = 1\nalerts.after = \"1s\"";
     let mut nodes =
         [(1, "kitchen"), (2, "attic")].map(|(host, name)| Node::new(&lan, host, name, settings));

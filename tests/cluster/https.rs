@@ -11,7 +11,7 @@ use std::{
 use covey_cluster::{
     AgentViewExt as _, Cluster, Lan, Node, TIMEOUT,
     api::{DeviceLink, HttpsView, Port},
-    eventually, field, lan_port, site, strings,
+    eventually, field, lan_port, site, strings, until,
 };
 use serde_json::{Value, json};
 
@@ -80,6 +80,13 @@ fn paired_browser_answers_and_restarts_and_gets_nothing_after_its_revocation() {
 
     assert!(browser.wait().unwrap().success(), "the revoked browser still gets something");
     assert_eq!((answer.answer, answer.answered_by), (Some(json!(true)), Some(admin.id())));
+    assert_eq!(answer.answered_on.unwrap().as_str(), "phone");
+    until("the events name the device", || {
+        let events = admin.cli_ok(&["event", "query", "--limit", "500"]).to_string();
+        ["Device phone was paired", "Device phone asked", "(photos)", "revoked the device phone"]
+            .iter()
+            .all(|part| events.contains(part))
+    });
 }
 
 /// Checks that the panel is off at first, and that a key opens only what its role permits.

@@ -67,6 +67,23 @@ fn jobs_survive_the_loss_of_a_computer_and_end_with_their_caller() {
     await_eq("the job is cancelled", count_sleepers, 0);
 }
 
+#[test]
+fn observer_is_told_which_role_reads_a_long_output() {
+    let Some(cluster) = Cluster::new(2, 0) else { return };
+    let [admin, observer] = &cluster.nodes[..] else { panic!("two nodes") };
+    admin.cli_ok(&["node", "role", &observer.id().to_string(), "observer"]);
+    let command = strings(&["seq", "100000"]);
+    let jobs = vec![JobSpec { command, node: Some(admin.id()), ..JobSpec::default() }];
+    let job = admin.await_reply(&RunJobs { jobs }).tasks[0];
+
+    let arguments = serde_json::json!({ "job": job }).to_string();
+    await_state(
+        "the error names the role",
+        || format!("{:?}", observer.cli(&["api", "job.output", &arguments])),
+        |output| output.to_lowercase().contains("requires the role worker"),
+    );
+}
+
 /// A forced recovery writes a snapshot in which the job is running. The node restarts from that
 /// snapshot, and must not start the job a second time.
 #[test]

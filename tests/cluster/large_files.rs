@@ -140,7 +140,7 @@ fn snapshot_of_a_stopped_agent_is_repaired_after_a_start() {
     let [host_node, standby] = &mut cluster.nodes[..] else { panic!("two nodes") };
     let folder = start_with_data(host_node);
     let chunks = write_version(&folder, 1, 1 << 20, standby);
-    host_node.cli_ok(&["stop", "db"]);
+    host_node.cli_ok(&["stop", "db", "--wait", "0s"]);
     standby.kill();
     let chunks: Vec<PathBuf> = chunks.iter().map(|chunk| standby.data().join(chunk)).collect();
     let intact_contents: Vec<Vec<u8>> =

@@ -3,7 +3,9 @@
 //! The tests need network namespaces; the crate documentation of `covey_cluster` has the details.
 
 #[cfg(test)]
-mod alerts;
+mod approvals;
+#[cfg(test)]
+mod availability;
 #[cfg(test)]
 mod backup;
 #[cfg(test)]
@@ -112,6 +114,8 @@ mod models;
 mod name_leases;
 #[cfg(test)]
 mod network_status;
+#[cfg(test)]
+mod notifications;
 #[cfg(test)]
 mod opinions;
 #[cfg(test)]

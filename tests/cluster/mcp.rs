@@ -33,7 +33,7 @@ fn assistant_calls_a_tool_while_its_server_moves_restarts_and_loses_its_node() {
         let server_pid =
             |node| processes_of("dice", slice::from_ref(node)).first().map(|process| process.pid);
         let old_pid = server_pid(second);
-        host_node.cli_ok(&["agent", "restart", "dice"]);
+        host_node.cli_ok(&["agent", "restart", "dice", "--wait", "0s"]);
         eventually("the server has restarted", TIMEOUT, || {
             let new_pid = server_pid(second);
             if new_pid.is_some() && new_pid != old_pid {

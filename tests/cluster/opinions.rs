@@ -14,21 +14,22 @@ use serde_json::json;
 
 use crate::questions::await_question;
 
-/// Model server with the arguments FOLDER NAME PORT.
+/// Model server with the arguments FOLDER NAME PORT, and optionally other names for `sage`.
 ///
 /// - `sage` fills in the schema. Its reasoning is the length of the user's message.
 /// - `slow` creates the files `NAME` and `waiting` in FOLDER, and answers like `sage` once the file
 ///   `gate` exists. If its client leaves before that, it creates the file `left`.
 /// - `fool` answers in prose.
 /// - `short` cuts every prompt to 2,048 tokens without an error, as Ollama does.
-const SERVER: &str = r#"
+pub(crate) const SERVER: &str = r#"
 import http.server, json, pathlib, select, sys
 
 folder, name, port = pathlib.Path(sys.argv[1]), sys.argv[2], int(sys.argv[3])
 
 class Server(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
-        self.answer({"data": [{"id": model} for model in ["sage", "slow", "fool", "short"]]})
+        models = sys.argv[4:] or ["sage", "slow", "fool", "short"]
+        self.answer({"data": [{"id": model} for model in models]})
 
     def do_POST(self):
         chat = json.loads(self.rfile.read(int(self.headers["Content-Length"])))

@@ -64,7 +64,7 @@ fn laptop_that_wakes_in_a_cafe_serves_no_stranger() {
     let unconfirmed_stop = laptop.cli(&["stop", "mail"]);
     assert_eq!(unconfirmed_stop.code, Some(1), "{unconfirmed_stop:?}");
     assert!(laptop.agent("mail").should_run);
-    assert!(laptop.shell(&laptop.data(), "echo y | covey restart mail").0);
+    assert!(laptop.shell(&laptop.data(), "echo y | covey restart mail --wait 0s").0);
 
     lan.unplug(LAPTOP);
     lan.heal();

@@ -1,4 +1,5 @@
-//! Reservations on real nodes: precedence of the winner, and the refund for a lost computer.
+//! Reservations on real nodes: the examples of the guides, precedence of the winner, and
+//! the refund for a lost computer.
 
 use std::{
     fs,
@@ -10,14 +11,15 @@ use std::{
 use covey_cluster::{
     Address, Cluster, Node,
     api::{
-        AskModels, AuditLedger, GetJob, GetStatement, JobExit, JobView, ListReservations,
-        NodeState, ReservationPhase, ReservationView, ReservationsOffered, TaskPhase, Wall,
+        Account, AskModels, AuditLedger, GetJob, GetStatement, JobExit, JobView, ListReservations,
+        NodeState, ReservationPhase, ReservationView, Reserved, TaskPhase, Wall,
     },
     ask_model, await_ok, await_state, field, hold, read_to_end,
 };
 use serde_json::json;
 
 use crate::{
+    documents::blocks,
     market::bid,
     models::{ask, model_server},
 };
@@ -26,6 +28,75 @@ use crate::{
 const REQUESTS: usize = 20;
 /// Delay of a report that the metering tolerates, in milliseconds.
 const REPORT_DELAY_MS: u64 = 30_000;
+
+/// Script that asks the model without a key, and prints the response.
+const ASK_MODEL: &str = r#"curl -s --noproxy '*' localhost:4702/v1/chat/completions \
+    -H 'content-type: application/json' \
+    -d '{"model": "llama", "messages": [{"role": "user", "content": "hi"}]}'"#;
+
+#[test]
+fn leading_examples_of_the_guides_keep_their_promises() {
+    let Some(cluster) = Cluster::new(3, 0) else { return };
+    cluster.await_full_voter_set();
+    let folder = tempfile::tempdir().unwrap();
+    let [rival, studio, holder] = &*cluster.nodes else { panic!("three nodes") };
+    studio.start_agent(model_server("gpu", &folder.path().join("died"), &["llama"]).on(studio));
+    fs::write(folder.path().join("ask.sh"), ASK_MODEL).unwrap();
+    let shell = |node: &Node, script: &str| {
+        let script = script.replace("kitchen", studio.name());
+        node.shell(folder.path(), &format!("exec 2>&1\n{script}")).1
+    };
+    let expect = |node: &Node, script: &str, promise: &str| {
+        let output = shell(node, script);
+        assert!(output.contains(promise), "`{script}` does not say `{promise}`: {output}");
+    };
+
+    let reserve = first_example(include_str!("../../docs/reservations.md"));
+    assert!(include_str!("../../README.md").contains(&reserve.replace("kitchen", "studio")));
+    expect(holder, &reserve, "is yours until");
+    assert_eq!(balance(holder, holder), 100, "the time is free");
+    for node in &cluster.nodes {
+        node.await_models(1);
+        await_phase(node, 1, ReservationPhase::Active);
+    }
+
+    for _ in 0..4 {
+        expect(holder, "covey run -- printenv COVEY_NODE", &studio.id().to_string());
+    }
+    expect(holder, "covey run -- sh -c \"$(cat ask.sh)\"", "alive");
+    let held = format!("for {} until", holder.name());
+    for script in [
+        "covey status",
+        "covey model ls",
+        "sh ask.sh",
+        &format!("covey run --on {} -- sh -c \"$(cat ask.sh)\"", holder.name()),
+        "covey start miner --on kitchen -- sleep 999",
+        "covey exec gpu -- true",
+        "covey reservation release 1",
+    ] {
+        expect(rival, script, &held);
+    }
+
+    let contest = first_example(include_str!("../../docs/market.md"));
+    expect(rival, &contest, "Your bid of 10 leads");
+    let is_told = |status: &String| status.contains("covey auction bid 1 11");
+    await_state("the holder is told", || shell(holder, "covey status"), is_told);
+    bid(holder, 1, 11);
+    bid(studio, 1, 12);
+    assert_eq!([rival, holder, studio].map(|node| balance(node, node)), [100, 100, 88]);
+    assert_eq!(rival.request(&AuditLedger {}).faults, []);
+}
+
+/// Returns the first commands of a guide.
+fn first_example(guide: &str) -> String {
+    blocks(guide).swap_remove(0).2.trim().to_owned()
+}
+
+/// Returns the credits of the user of `owner`, as `node` reads them.
+fn balance(node: &Node, owner: &Node) -> i64 {
+    let account = Account::Owner(owner.id());
+    node.await_reply(&GetStatement { account, limit: None, stale: false }).balance
+}
 
 #[test]
 fn winner_is_served_first_and_gets_half_back_when_the_computer_is_lost() {
@@ -44,7 +115,7 @@ fn winner_is_served_first_and_gets_half_back_when_the_computer_is_lost() {
     let running_job = submit(rival, studio, &wait_for_gate);
     await_job(rival, running_job, TaskPhase::Running);
 
-    let hour = auction(&cluster, "1h");
+    let first = auction(&cluster, "5m");
     let waiting_jobs = [(); 5].map(|()| submit(rival, studio, "true"));
     await_job(winner, submit(winner, studio, "true"), TaskPhase::Done);
     assert_eq!(count_answers([rival, winner, studio]), [0, REQUESTS, 0]);
@@ -62,9 +133,9 @@ fn winner_is_served_first_and_gets_half_back_when_the_computer_is_lost() {
         JobExit::Code(0)
     );
 
-    winner.cli_ok(&["reservation", "release", &hour.to_string()]);
+    winner.cli_ok(&["reservation", "release", &first.to_string()]);
     for node in &cluster.nodes {
-        await_phase(node, hour, ReservationPhase::Released);
+        await_phase(node, first, ReservationPhase::Released);
     }
     for job in waiting_jobs {
         await_job(rival, job, TaskPhase::Done);
@@ -76,7 +147,8 @@ fn winner_is_served_first_and_gets_half_back_when_the_computer_is_lost() {
 
 /// Kills the reserved computer half way, and compares the refund with the measured time of the loss.
 fn check_refund(cluster: &mut Cluster) {
-    let number = auction(cluster, "2m");
+    let number = auction(cluster, "150s");
+    let before = balance(&cluster.nodes[1], &cluster.nodes[1]);
     let terms = await_phase(&cluster.nodes[1], number, ReservationPhase::Active).terms;
     let (Wall(start), Wall(end)) = (terms.start, terms.end);
     hold(Duration::from_millis(start.midpoint(end).saturating_sub(now_ms())));
@@ -95,9 +167,7 @@ fn check_refund(cluster: &mut Cluster) {
     assert!(expected.contains(&refund), "{expected:?}: {view:?}");
     for node in &cluster.nodes[..2] {
         await_phase(node, number, ReservationPhase::Ended);
-        let query =
-            GetStatement { account: view.holder.clone().unwrap(), limit: None, stale: false };
-        assert_eq!(node.request(&query).balance, 300 + refund.cast_signed());
+        assert_eq!(balance(node, &cluster.nodes[1]), before + refund.cast_signed());
         let audit = node.request(&AuditLedger {});
         assert!(audit.faults.is_empty() && audit.held.is_zero(), "{audit:?}");
     }
@@ -107,12 +177,12 @@ fn check_refund(cluster: &mut Cluster) {
 /// of the reservation once it is in force on all nodes.
 fn auction(cluster: &Cluster, length: &str) -> u64 {
     let [rival, winner, studio] = &*cluster.nodes else { panic!("three nodes") };
-    let offer =
-        ["reservation", "offer", "--computer", studio.name(), "--at", "30s", "--for", length];
-    let number = rival.cli_as::<ReservationsOffered>(&offer).reservations[0];
-    for (node, amount) in [(rival, 40), (studio, 70), (winner, 100)] {
-        bid(node, number, amount);
-    }
+    let reserve = ["reserve", studio.name(), "--for", length];
+    let held = rival.cli_as::<Reserved>(&reserve).reservations[0].reservation;
+    let auction = studio.cli_as::<Reserved>(&reserve).auctions[0].auction;
+    bid(winner, auction, 100);
+
+    let number = held + 1;
     for node in &cluster.nodes {
         await_phase(node, number, ReservationPhase::Active);
     }

@@ -304,7 +304,7 @@ fn servers_run_unchanged_restart_and_move() {
         agents.iter().map(|agent| await_instance(&cluster, agent, |_| true)).collect::<Vec<_>>();
 
     for agent in &agents {
-        first.cli_ok(&["agent", "restart", agent]);
+        first.cli_ok(&["agent", "restart", agent, "--wait", "0s"]);
     }
     for (agent, before) in agents.iter().zip(&instances) {
         await_instance(&cluster, agent, |instance| instance.since != before.since);

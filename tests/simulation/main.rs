@@ -5,8 +5,6 @@
 //! `COVEY_SEED=1000..9000` runs further seeds than the default.
 
 #[cfg(test)]
-mod alerts;
-#[cfg(test)]
 mod clocks;
 #[cfg(test)]
 mod crdt;
@@ -64,6 +62,8 @@ mod placement_freeze;
 mod planted;
 #[cfg(test)]
 mod portable;
+#[cfg(test)]
+mod problems;
 #[cfg(test)]
 mod proposals;
 #[cfg(test)]

@@ -293,11 +293,7 @@ impl Scenario {
     }
 
     fn commit(&mut self, by: usize, command: SessionCommand) {
-        let revision = if matches!(command, SessionCommand::Start(_)) {
-            self.session
-        } else {
-            self.log.len() as u64 + 10_000
-        };
+        let revision = self.log.len() as u64 + 1;
         let actor = NodeId([u8::try_from(by).unwrap_or(0); 32]);
         let context =
             SessionContext { revision, actor, at: Wall(self.clock / MS), clock: self.clock };

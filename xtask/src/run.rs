@@ -29,6 +29,9 @@ pub(crate) fn run(options: &[String]) -> Result<(), Failure> {
     if headless {
         print_line("no display: a headless node, with the panel in any browser of this machine");
         build.run()?;
+        print_line(
+            "to see a cluster: press \"Try the demo\" there, or run `target/debug/covey demo`",
+        );
         cargo().words("run --quiet --bin covey -- node").args(options).run()
     } else {
         print_line("the app: a first build compiles everything, which takes 10 to 20 minutes");

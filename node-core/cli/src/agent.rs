@@ -2,6 +2,7 @@
 
 mod fields;
 mod images;
+mod lifecycle;
 mod log;
 pub(super) mod message;
 mod networks;
@@ -10,23 +11,29 @@ mod services;
 mod show;
 mod traffic;
 mod update;
+mod uptime;
 
 use std::{
     ops::ControlFlow,
     time::{Duration, Instant},
 };
 
-use covey_core::node::{AgentView, CandidateView, PlacementView};
+use covey_core::{
+    node::{AgentHealth, AgentView, CandidateView, PlacementView},
+    problems::ProblemView,
+};
 use covey_node::control::{
-    CommandRequest, ExplainAgent, GetAgentSpec, ListAgents, PreviewAgent, RemoveAgent,
-    RestartAgent, ResumeAgent, StartAgent, StopAgent, Topic,
+    ExplainAgent, GetAgentSpec, GetStatus, ListAgents, PreviewAgent, RemoveAgent, ResumeAgent,
+    StartAgent, Topic,
 };
 use covey_os::clock;
 use covey_types::{
     Name, Wall,
-    agent::{AgentKind, AgentPhase, Port, Runtime, ServiceAction},
+    agent::{AgentKind, AgentPhase, AgentSpec, Port, Runtime, ServiceAction},
+    alert::{ProblemSeverity, Subject},
 };
 
+use self::lifecycle::Change;
 use super::{
     CliError, CliResult,
     args::{AgentVerb, EverydayVerb, StartArgs},
@@ -73,47 +80,40 @@ pub(super) async fn everyday(client: &Client, out: &Out, verb: EverydayVerb) -> 
             (Some(name), None) => resume(client, out, name, args.wait).await,
             (None, _) => start(client, out, &args).await,
         },
-        EverydayVerb::Stop { names, service: Some(service) } => {
+        EverydayVerb::Stop { names, service: Some(service), .. } => {
             services::act(client, out, &names, &service, ServiceAction::Stop).await
         }
-        EverydayVerb::Restart { names, service: Some(service) } => {
+        EverydayVerb::Restart { names, service: Some(service), .. } => {
             services::act(client, out, &names, &service, ServiceAction::Restart).await
         }
-        EverydayVerb::Stop { names, service: None } => {
-            change_each(client, out, names, "stopping", |name| StopAgent { name }).await
+        EverydayVerb::Stop { names, service: None, wait } => {
+            lifecycle::change(client, out, &names, Change::Stop, wait).await
         }
-        EverydayVerb::Restart { names, service: None } => {
-            change_each(client, out, names, "restarting", |name| RestartAgent { name }).await
+        EverydayVerb::Restart { names, service: None, wait } => {
+            lifecycle::change(client, out, &names, Change::Restart, wait).await
         }
-        EverydayVerb::Rm { names, force } => {
-            change_each(client, out, names, "removed", |name| RemoveAgent { name, force }).await
-        }
+        EverydayVerb::Rm { names, force } => remove(client, out, names, force).await,
         EverydayVerb::Ls => list(client, out).await,
         EverydayVerb::Show { name } => show::run(client, out, &name).await.map(drop),
         EverydayVerb::Logs(args) => log::run(client, out, args).await,
         EverydayVerb::Move(args) => moves::relocate(client, out, args).await,
         EverydayVerb::Open { name } => open::run(client, out, name.as_ref()).await,
+        EverydayVerb::Uptime { name, since } => uptime::run(client, out, name, since).await,
         EverydayVerb::Url { name } => url(client, out, &name).await,
     }
 }
 
-/// Sends a request for each agent, and prints `outcome` for each. Stops at the first failure.
-async fn change_each<R: CommandRequest>(
-    client: &Client,
-    out: &Out,
-    names: Vec<Name>,
-    outcome: &str,
-    request: impl Fn(Name) -> R,
-) -> CliResult<()> {
+/// Removes agents. Stops at the first failure.
+async fn remove(client: &Client, out: &Out, names: Vec<Name>, force: bool) -> CliResult<()> {
     check_names(client, &names).await?;
     for name in names {
-        client.request(&request(name.clone())).await?;
+        client.request(&RemoveAgent { name: name.clone(), force }).await?;
         if !out.json {
-            out.line(&format!("{outcome} {name}"));
+            out.line(&format!("removed {name}"));
         }
     }
     if out.json {
-        out.done(outcome);
+        out.done("removed");
     }
     Ok(())
 }
@@ -162,10 +162,10 @@ async fn resume(client: &Client, out: &Out, name: &Name, wait: Option<Duration>)
         let remedy = format!("a new one needs a program: `covey start {name} -- PROGRAM`");
         return Err(CliError::Failed(format!("there is no agent {name}; {remedy}")));
     }
-    let limits = client.request(&GetAgentSpec { name: name.clone() }).await?.limits;
+    let spec = client.request(&GetAgentSpec { name: name.clone() }).await?;
     client.request(&ResumeAgent { name: name.clone() }).await?;
     let stop_ms = agents.iter().map(|agent| agent.stop_ms).max().unwrap_or(0);
-    let wait = wait.unwrap_or(START_MARGIN + Duration::from_millis(limits.start_ms + stop_ms));
+    let wait = wait.unwrap_or(START_MARGIN + Duration::from_millis(spec.limits.start_ms + stop_ms));
     if wait.is_zero() {
         out.done(&format!("starting {name}"));
         return Ok(());
@@ -177,7 +177,11 @@ async fn resume(client: &Client, out: &Out, name: &Name, wait: Option<Duration>)
         let is_already_running = agent.phase == Some(AgentPhase::Running);
         let instance_to_ignore = if is_already_running { None } else { Some(agent) };
         let remaining = deadline.saturating_duration_since(Instant::now());
-        wait_for(client, out, &agent.id, instance_to_ignore, remaining, is_running).await?;
+        let started =
+            wait_for(client, out, &agent.id, instance_to_ignore, remaining, is_running).await?;
+        if !is_already_running && lacks_readiness_check(&spec) {
+            check_trial(client, &started).await?;
+        }
     }
     out.done(&format!("{name} runs"));
     Ok(())
@@ -190,8 +194,25 @@ fn is_running(agent: &AgentView) -> bool {
 async fn list(client: &Client, out: &Out) -> CliResult<()> {
     let agents = client.request(&ListAgents {}).await?;
     let names = node::names_for(client, out).await?;
-    out.result(&agents, || agent_table(&agents, &names, clock::wall()));
+    let problems = client.request(&GetStatus {}).await?.problems;
+
+    out.result(&agents, || {
+        let mut rows = agents.clone();
+        rows.sort_by_key(|agent| !needs_attention(agent, &problems));
+        agent_table(&rows, &names, clock::wall())
+    });
     Ok(())
+}
+
+/// Returns `true` for an agent that fails, cannot start, or has a problem other than a notice.
+fn needs_attention(agent: &AgentView, problems: &[ProblemView]) -> bool {
+    let is_its_problem = |problem: &ProblemView| {
+        let Subject::Agent(name) = &problem.subject else { return false };
+        problem.severity != ProblemSeverity::Notice
+            && (*name == agent.id || agent.replica_of.as_ref() == Some(name))
+    };
+    matches!(agent.health, AgentHealth::Unhealthy | AgentHealth::Waiting)
+        || problems.iter().any(is_its_problem)
 }
 
 /// Shows an agent or a service. The exit code reports whether the agent, or every replica, runs.
@@ -291,10 +312,7 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
     spec::container::describe_volumes(&spec).iter().for_each(|line| out.note(line));
     spec::folders::send(client, out, &mut spec, &args.file).await?;
     spec::store_large_files(client, &mut spec).await?;
-    let lacks_readiness_check = spec.ports.is_empty()
-        && !spec.reads_input()
-        && (matches!(spec.runtime, Runtime::Program(_))
-            || spec.runtime.standalone_service().is_some());
+    let needs_trial = lacks_readiness_check(&spec);
     let agent_name = spec.name.clone();
     let is_on_lan = Port::is_any_on_lan(&spec.ports);
     let start_time =
@@ -334,7 +352,7 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
         let outdated = previous(name).filter(|agent| update::needs_new_instance(agent, pin));
         let agent = wait_for(client, out, name, outdated, remaining, is_running).await?;
         // Only the first replica gets a trial, since all replicas run the same program.
-        if lacks_readiness_check && names.first() == Some(name) {
+        if needs_trial && names.first() == Some(name) {
             check_trial(client, &agent).await?;
         }
         print_started(client, out, &agent, names.len()).await?;
@@ -367,6 +385,14 @@ async fn print_started(
         out.result(&reply, || format!("{} runs on {node_name}{colon}{addresses}", agent.id));
     }
     Ok(())
+}
+
+/// Returns `true` if an agent counts as running as soon as its process exists.
+fn lacks_readiness_check(spec: &AgentSpec) -> bool {
+    spec.ports.is_empty()
+        && !spec.reads_input()
+        && (matches!(spec.runtime, Runtime::Program(_))
+            || spec.runtime.standalone_service().is_some())
 }
 
 /// Fails if an agent that has begun to run crashes within [`TRIAL_TIME`].

@@ -15,12 +15,12 @@ use super::{CliResult, client::Client, package};
 
 mod adopt;
 mod agent;
-mod alert;
 mod auction;
 pub(super) mod choices;
 mod confinement;
 mod coordination;
 mod data;
+mod demo;
 mod event;
 mod exec;
 mod guard;
@@ -34,6 +34,7 @@ mod model_key;
 mod mount;
 mod name;
 mod node;
+mod problem;
 mod question;
 mod registry;
 mod reservation;
@@ -51,13 +52,13 @@ pub(super) use agent::{
     AgentVerb, BroadcastArgs, CallArgs, EverydayVerb, ImagesArgs, LogsArgs, MoveArgs, SetAgentArgs,
     StartArgs, TopicVerb, UpdateTarget, UpdateVerb,
 };
-pub(super) use alert::{AlertArgs, AlertVerb};
 pub(super) use auction::{AccountArg, AuctionVerb, CreateArgs, LedgerFormat, LedgerVerb};
 pub(super) use coordination::{
     BarrierVerb, CoordinationVerb, CounterVerb, DecisionVerb, ElectionVerb, HoldArgs, LockVerb,
     PrimitiveVerb, SemaphoreVerb, VariableVerb,
 };
 pub(super) use data::{DataVerb, LeftoverVerb};
+pub(super) use demo::{DemoArgs, DemoProcess, DemoVerb};
 pub(super) use event::{AppendArgs, EventExportFormat, EventVerb, FilterArgs, QueryArgs, TailArgs};
 pub(super) use exec::ExecArgs;
 pub(super) use guard::GuardVerb;
@@ -72,9 +73,10 @@ pub(super) use name::{GroupVerb, NameVerb, NamespaceVerb, TermArgs};
 pub(super) use node::{
     AskArgs, DrainArgs, JoinArgs, NodeArgs, NodeVerb, PortableChoice, RebalanceVerb, StoreVerb,
 };
+pub(super) use problem::ProblemVerb;
 pub(super) use question::{QuestionArgs, QuestionVerb};
 pub(super) use registry::RegistryVerb;
-pub(super) use reservation::{OfferArgs, ReservationVerb};
+pub(super) use reservation::{ReservationVerb, ReserveArgs};
 pub(super) use schedule::{ScheduleArgs, ScheduleVerb};
 pub(super) use secret::SecretVerb;
 pub(super) use service::ServiceVerb;
@@ -243,6 +245,8 @@ pub(super) enum Verb {
         #[arg(value_name = "AGENT")]
         name: Option<Name>,
     },
+    /// Try Covey with a throwaway cluster of three computers on this one
+    Demo(DemoArgs),
     /// Explain why nodes are not found or not reachable, and how to fix it
     Doctor,
     /// Join a cluster by invite link, or request to join the node at an address
@@ -294,7 +298,8 @@ pub(super) enum Verb {
     },
     /// Ask the models of several computers, and print the answer of the majority
     Ask(Box<AskModelsArgs>),
-    /// Sessions: agents, models and people vote, review and negotiate
+    /// Ask people or models to vote, or to approve a step of a script
+    #[command(after_help = session::USES)]
     Session {
         #[command(subcommand)]
         verb: SessionVerb,
@@ -325,15 +330,15 @@ pub(super) enum Verb {
         #[command(subcommand)]
         verb: MetricVerb,
     },
-    /// Alerts: list, acknowledge, mute
+    /// Problems: list, dismiss, test notifications
     #[command(after_help = "Examples:
-  covey alert ls
-  covey alert mute cpu kitchen --for 2h
-  covey alert acknowledge mailbox --agent adder
+  covey problem ls
+  covey problem dismiss kitchen
+  covey problem test
   covey setting set alerts.cpu=95")]
-    Alert {
+    Problem {
         #[command(subcommand)]
-        verb: Option<AlertVerb>,
+        verb: Option<ProblemVerb>,
     },
     /// Traces: the steps of a request on all computers
     Trace {
@@ -365,7 +370,9 @@ pub(super) enum Verb {
         #[command(subcommand)]
         verb: QuestionVerb,
     },
-    /// Reservations: auction the time of a computer or a model
+    /// Keep a computer to yourself for a time; free unless someone else wants it too
+    Reserve(ReserveArgs),
+    /// Reservations: see who holds what, and give up yours
     Reservation {
         #[command(subcommand)]
         verb: ReservationVerb,

@@ -24,6 +24,7 @@ pub(super) fn changed_agents(verb: &EverydayVerb) -> &[Name] {
         | EverydayVerb::Show { .. }
         | EverydayVerb::Logs(_)
         | EverydayVerb::Open { .. }
+        | EverydayVerb::Uptime { .. }
         | EverydayVerb::Url { .. } => &[],
     }
 }

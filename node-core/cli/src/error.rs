@@ -31,6 +31,9 @@ pub(super) enum CliError {
     /// No node runs with the data folder.
     #[error("no node runs with the data folder {folder}; start one with `{start_command}`")]
     NoNode { folder: String, start_command: &'static str },
+    /// No demo runs for this user.
+    #[error("no demo is running; start one with `covey demo`")]
+    NoDemo,
     /// The data folder is shared with another machine, and the node runs there.
     #[error(
         "the data folder {folder} is in use by {holder}: run this command there, or choose another \
@@ -88,7 +91,7 @@ impl CliError {
     pub(super) fn code(&self) -> &'static str {
         match self {
             Self::Usage(_) | Self::Options(_) => "usage",
-            Self::NoNode { .. } | Self::Elsewhere { .. } => "not_connected",
+            Self::NoNode { .. } | Self::NoDemo | Self::Elsewhere { .. } => "not_connected",
             Self::TimedOut(_) => "timeout",
             Self::Lost => "connection_lost",
             Self::Exit(_)
@@ -107,7 +110,7 @@ impl CliError {
         ExitCode::from(match self {
             Self::Exit(code) => *code,
             Self::Usage(_) | Self::Options(_) => 2,
-            Self::NoNode { .. } | Self::Elsewhere { .. } => 3,
+            Self::NoNode { .. } | Self::NoDemo | Self::Elsewhere { .. } => 3,
             Self::TimedOut(_) => 4,
             Self::Refused(error)
                 if matches!(error.cause, ErrorCode::NoAnswer | ErrorCode::TimedOut { .. }) =>

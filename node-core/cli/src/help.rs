@@ -9,18 +9,18 @@ const SECTIONS: &[(&str, &[&str])] = &[
     (
         "Agents",
         &[
-            "start", "stop", "restart", "rm", "ls", "show", "logs", "move", "open", "url", "apply",
-            "adopt", "release", "stack", "export",
+            "start", "stop", "restart", "rm", "ls", "show", "logs", "uptime", "move", "open",
+            "url", "apply", "adopt", "release", "stack", "export",
         ],
     ),
-    ("Cluster", &["status", "nodes", "top", "doctor", "join", "accept", "node", "service"]),
+    ("Cluster", &["demo", "status", "nodes", "top", "doctor", "join", "accept", "node", "service"]),
     ("Jobs", &["exec", "run", "map", "job", "schedule", "workflow"]),
     ("Data and configuration", &["data", "secret", "registry", "setting"]),
     ("Other devices", &["https", "device"]),
-    ("Monitoring", &["alert", "event", "metric", "trace"]),
+    ("Monitoring", &["problem", "event", "metric", "trace"]),
     ("Models and assistants", &["ask", "model", "mcp", "assistant", "question"]),
     ("Messages and tasks", &["agent", "topic", "name", "guard", "task", "balancer"]),
-    ("Sessions and market", &["session", "auction", "reservation", "ledger"]),
+    ("Sessions and market", &["session", "auction", "reserve", "reservation", "ledger"]),
     (
         "Coordination",
         &[

@@ -5,7 +5,6 @@
 //! with `--json`, as JSON for programs; progress and errors go to standard error.
 
 mod agent;
-mod alert;
 mod archive;
 mod args;
 mod assistant;
@@ -15,6 +14,7 @@ mod client;
 mod completion;
 mod coordination;
 mod data;
+mod demo;
 mod doctor;
 mod error;
 mod event;
@@ -35,8 +35,10 @@ mod node;
 mod out;
 mod package;
 mod pairing;
+mod problem;
 mod question;
 mod registry;
+mod reserved;
 mod schedule;
 mod secret;
 mod service;
@@ -127,6 +129,7 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         Verb::Export => import::export(&selector.client()?, out).await,
         Verb::Status { name: None } => node::status(&selector.client()?, out).await,
         Verb::Status { name: Some(name) } => agent::status(&selector.client()?, out, &name).await,
+        Verb::Demo(args) => Box::pin(demo::run(&selector, out, args)).await,
         Verb::Doctor => doctor::doctor(&selector.client()?, out).await,
         Verb::Join(args) => pairing::join(&selector.client()?, out, args).await,
         Verb::Accept { node, role } => pairing::accept(&selector.client()?, out, &node, role).await,
@@ -146,7 +149,7 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         Verb::Top => metric::top(&selector.client()?, out).await,
         Verb::Nodes => node::members(&selector.client()?, out).await,
         Verb::Metric { verb } => metric::run(&selector.client()?, out, verb).await,
-        Verb::Alert { verb } => alert::run(&selector.client()?, out, verb).await,
+        Verb::Problem { verb } => problem::run(&selector.client()?, out, verb).await,
         Verb::Trace { verb } => trace::run(&selector.client()?, out, verb).await,
         Verb::Schedule { verb } => schedule::run(&selector.client()?, out, verb).await,
         Verb::Workflow { verb } => workflow::run(&selector.client()?, out, verb).await,
@@ -155,6 +158,7 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         Verb::Name { verb } => name::run(&selector.client()?, out, verb).await,
         Verb::Guard { verb } => guard::run(&selector.client()?, out, verb).await,
         Verb::Balancer { verb } => task::balancer(&selector.client()?, out, verb).await,
+        Verb::Reserve(args) => reservation::reserve(&selector.client()?, out, args).await,
         Verb::Reservation { verb } => reservation::run(&selector.client()?, out, verb).await,
         Verb::Ledger { verb } => auction::ledger::run(&selector.client()?, out, verb).await,
         Verb::Topic { verb } => agent::message::topic(&selector.client()?, out, verb).await,

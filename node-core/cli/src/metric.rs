@@ -2,13 +2,10 @@
 
 use std::time::Duration;
 
-use covey_core::monitor::{Metric, MetricUnit, Point};
-use covey_node::{
-    control::{
-        ComputerLoad, ExportMetrics, GetLoad, GetMetrics, GetMetricsNow, GetMetricsToken,
-        ListMetrics, ListNodes, MetricsNow, MetricsRead,
-    },
-    observe::monitor::WorkloadKind,
+use covey_core::monitor::{Metric, MetricUnit};
+use covey_node::control::{
+    ComputerLoad, ExportMetrics, GetLoad, GetMetrics, GetMetricsNow, GetMetricsToken, ListMetrics,
+    ListNodes, MetricsNow, MetricsRead, SeriesView, WorkloadKind,
 };
 use covey_os::clock;
 use covey_types::{
@@ -46,7 +43,9 @@ pub(super) async fn run(client: &Client, out: &Out, verb: MetricVerb) -> CliResu
             let metrics = (!metrics.is_empty()).then_some(metrics);
             let response = client.request(&GetMetrics { subject, metrics, span_s, step_s }).await?;
             note_silent(out, &response.silent);
-            out.result(&response, || series_table(&response));
+            out.result(&response, || {
+                format!("{}\n\n{}", series_table(&response), summary_table(&response.series))
+            });
         }
         MetricVerb::Token => {
             let access = client.request(&GetMetricsToken {}).await?;
@@ -57,9 +56,19 @@ pub(super) async fn run(client: &Client, out: &Out, verb: MetricVerb) -> CliResu
             let until = ago.map(|ago| Wall(clock::wall().0.saturating_sub(text::millis(ago))));
             let request = GetLoad { node: None, span_s: span.map(seconds), until };
             let load = client.request(&request).await?;
+            for computer in &load.computers {
+                let Some(until) = computer.copy_until.map(text::format_time) else { continue };
+                out.note(&format!(
+                    "{} is offline: showing its history until {until}",
+                    computer.name
+                ));
+            }
             out.result(&load, || {
                 let rows: Vec<_> = load.computers.iter().flat_map(load_rows).collect();
-                table(&["NODE", "WORKLOAD", ">MEAN CPU", ">PEAK MEMORY"], &rows)
+                let disks: Vec<_> = load.computers.iter().flat_map(disk_rows).collect();
+                let header = ["NODE", "WORKLOAD", ">MEAN CPU", ">PEAK MEMORY", "PEAK CPU"];
+                let disks = table(&["NODE", "DISK", ">PEAK USED"], &disks);
+                format!("{}\n\n{disks}", table(&header, &rows))
             });
         }
         MetricVerb::Export { format, agents, metrics, window } => {
@@ -80,31 +89,75 @@ pub(super) async fn run(client: &Client, out: &Out, verb: MetricVerb) -> CliResu
 /// Returns a row for a node, and one for each of its workloads. All CPU figures are shares of the
 /// whole machine.
 fn load_rows(computer: &ComputerLoad) -> Vec<Vec<String>> {
-    let series = |metric: Metric| computer.series.iter().find(|series| series.metric == metric);
-    let combine =
-        |values: &[Option<f32>]| Point::combine(values.iter().flatten().copied().map(Point::of));
-    let cpu = series(Metric::Cpu).and_then(|series| combine(&series.mean));
-    let memory = series(Metric::MemoryShare).and_then(|series| combine(&series.max));
+    let cpu = series_of(computer, Metric::Cpu);
+    let has_history = computer.answered || computer.copy_until.is_some();
     let mut rows = vec![vec![
         computer.name.clone(),
-        if computer.answered { "all" } else { "no response" }.to_owned(),
-        format_value(Metric::Cpu, cpu.map(|point| point.mean)),
-        format_value(Metric::MemoryShare, memory.map(|point| point.max)),
+        if has_history { "all" } else { "no response" }.to_owned(),
+        format_value(Metric::Cpu, cpu.and_then(|cpu| Some(cpu.summary?.mean))),
+        format_value(
+            Metric::MemoryShare,
+            series_of(computer, Metric::MemoryShare).and_then(peak_of),
+        ),
+        cpu.map(describe_peak).unwrap_or_default(),
     ]];
-    let cpus = f32::from(computer.cpus.max(1));
-    rows.extend(computer.workloads.iter().flatten().map(|workload| {
+
+    rows.extend(computer.workloads.iter().map(|workload| {
         let kind = match workload.kind {
             WorkloadKind::Agent => "agent",
             WorkloadKind::Job => "job",
+            WorkloadKind::Program => "program",
         };
         vec![
             computer.name.clone(),
             format!("{kind} {}", workload.name),
-            format_value(Metric::Cpu, workload.cpu_percent.map(|percent| percent / cpus)),
+            format_value(Metric::Cpu, workload.cpu_percent),
             format_value(Metric::AgentMemory, workload.memory_bytes),
+            String::new(),
         ]
     }));
     rows
+}
+
+/// Returns a row for each disk that a node or its agents use.
+fn disk_rows(computer: &ComputerLoad) -> Vec<Vec<String>> {
+    let own = series_of(computer, Metric::DiskShare).map(|used| ("Covey's folder", used));
+    let others = computer.disks.iter().map(|disk| (disk.mount_point.as_str(), &disk.used));
+    let row = |(disk, used): (&str, &SeriesView)| {
+        vec![computer.name.clone(), disk.to_owned(), format_value(used.metric, peak_of(used))]
+    };
+    own.into_iter().chain(others).map(row).collect()
+}
+
+fn series_of(computer: &ComputerLoad, metric: Metric) -> Option<&SeriesView> {
+    computer.series.iter().find(|series| series.metric == metric)
+}
+
+fn peak_of(series: &SeriesView) -> Option<f32> {
+    Some(series.summary?.peak?.value)
+}
+
+fn describe_peak(series: &SeriesView) -> String {
+    let Some(peak) = series.summary.and_then(|summary| summary.peak) else { return "-".to_owned() };
+    let value = format_value(series.metric, Some(peak.value));
+    let scope = if peak.is_of_one_replica { " (one replica)" } else { "" };
+    format!("{value} at {}{scope}", text::format_time(peak.at))
+}
+
+/// Formats the figures of the whole range for each measured metric.
+fn summary_table(series: &[SeriesView]) -> String {
+    let row = |series: &SeriesView| {
+        let summary = series.summary?;
+        let unit = if series.metric.unit() == MetricUnit::BytesPerSecond { " B" } else { "" };
+        Some(vec![
+            series.metric.name().to_owned(),
+            format_value(series.metric, Some(summary.mean)),
+            summary.total.map_or_else(|| "-".to_owned(), |total| format!("{total:.0}{unit}")),
+            describe_peak(series),
+        ])
+    };
+    let rows: Vec<_> = series.iter().filter_map(row).collect();
+    table(&["METRIC", ">OVERALL", ">TOTAL", "PEAK"], &rows)
 }
 
 /// Prints the number of members whose metrics are missing.

@@ -6,6 +6,7 @@ use covey_node::{
     control::{ChatMessage, ChatWithModel, ListModels, ModelCatalog, ModelRow},
     serve::models::{NameConflict, ServerPriority},
 };
+use covey_state::economics::reservation::{ReservationPhase, ReservationTarget, ReservationView};
 
 use super::{
     CliResult,
@@ -13,6 +14,7 @@ use super::{
     client::{Client, MAX_TIMEOUT},
     model_copy, node,
     out::{Out, table},
+    reserved,
     text::NodeNameTable,
 };
 
@@ -21,7 +23,10 @@ pub(super) async fn run(client: &Client, out: &Out, verb: ModelVerb) -> CliResul
         ModelVerb::Key { verb } => key::run(client, out, verb).await,
         ModelVerb::Ls => {
             let names = node::names_for(client, out).await?;
-            client.show(out, &ListModels {}, |catalog| catalog_text(catalog, &names)).await
+            let reserved = reserved::current(client).await;
+            client
+                .show(out, &ListModels {}, |catalog| catalog_text(catalog, &reserved, &names))
+                .await
         }
         ModelVerb::Copy(args) => Box::pin(model_copy::copy(client, out, args)).await,
         ModelVerb::Copies => model_copy::list(client, out).await,
@@ -36,7 +41,11 @@ pub(super) async fn run(client: &Client, out: &Out, verb: ModelVerb) -> CliResul
     }
 }
 
-fn catalog_text(catalog: &ModelCatalog, names: &NodeNameTable) -> String {
+fn catalog_text(
+    catalog: &ModelCatalog,
+    reserved: &[ReservationView],
+    names: &NodeNameTable,
+) -> String {
     if catalog.models.is_empty() {
         return "No models yet. Share the servers of this computer: covey apply --running"
             .to_owned();
@@ -50,7 +59,7 @@ fn catalog_text(catalog: &ModelCatalog, names: &NodeNameTable) -> String {
             row.in_flight.to_string(),
             row.tokens_per_s.map_or_else(|| "-".to_owned(), |speed| speed.to_string()),
             row.context_tokens.map_or_else(|| "-".to_owned(), |tokens| tokens.to_string()),
-            notes_text(row),
+            notes_text(row, reservation_note(row, reserved, names).as_deref()),
         ]
     };
     let rows: Vec<_> = catalog.models.iter().map(row).collect();
@@ -78,7 +87,21 @@ fn state_text(row: &ModelRow) -> &'static str {
     }
 }
 
-fn notes_text(row: &ModelRow) -> String {
+/// Names the holder of a model. The reservation of its computer precedes that of the model.
+fn reservation_note(
+    row: &ModelRow,
+    reserved: &[ReservationView],
+    names: &NodeNameTable,
+) -> Option<String> {
+    let computer = ReservationTarget::Computer(row.node.filter(|_| !row.is_hosted)?);
+    let mut active = reserved.iter().filter(|view| view.phase == ReservationPhase::Active);
+    let of_computer = active.clone().find(|view| view.terms.target == computer);
+    let view =
+        of_computer.or_else(|| active.find(|view| view.terms.target.is_model(&row.model)))?;
+    Some(format!("reserved {}", reserved::holder_text(view, names)))
+}
+
+fn notes_text(row: &ModelRow, reservation: Option<&str>) -> String {
     let priority = match row.priority {
         ServerPriority::Preferred => Some("preferred"),
         ServerPriority::Fallback => Some("fallback"),
@@ -88,6 +111,6 @@ fn notes_text(row: &ModelRow) -> String {
         NameConflict::Shadowed => "a local model has this name",
         NameConflict::Differs => "files differ between servers",
     });
-    let notes = [row.is_hosted.then_some("hosted"), priority, conflict];
+    let notes = [reservation, row.is_hosted.then_some("hosted"), priority, conflict];
     notes.into_iter().flatten().collect::<Vec<_>>().join(", ")
 }

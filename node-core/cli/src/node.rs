@@ -23,14 +23,14 @@ use covey_node::control::{
 use covey_os::clock;
 use covey_types::{agent::ProgramPolicy, certificate::Role};
 
-pub(super) use self::shutdown::stop;
+pub(super) use self::{headless::termination_signal, shutdown::stop};
 use super::{
     CliError, CliResult,
     args::{NodeArgs, NodeSelector, NodeVerb, PortableChoice},
     client::{self, Client},
     find, moves,
     out::{Out, table},
-    pairing,
+    pairing, reserved,
     text::{self, NodeNameTable},
 };
 
@@ -106,13 +106,23 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> C
 /// open.
 pub(super) async fn status(client: &Client, out: &Out) -> CliResult<()> {
     let status = client.request(&GetStatus {}).await?;
-    out.result(&status, || status_text(&status));
+    let names = names_for(client, out).await?;
+    let reservations = reserved::current(client).await;
+
+    let mut lines = vec![status_text(&status)];
+    lines.extend(reservations.iter().map(|view| reserved::status_line(view, &names)));
+    out.result(&status, || lines.join("\n"));
+
     let is_healthy = status.problems.iter().all(ProblemView::is_notice);
     if is_healthy { Ok(()) } else { Err(CliError::UNHEALTHY) }
 }
 
 /// Returns the lines of a problem: its sentence, the detail, and the commands of its remedies.
-fn problem_lines(problem: &ProblemView) -> Vec<String> {
+pub(super) fn problem_lines(problem: &ProblemView) -> Vec<String> {
+    if problem.dismissed {
+        return vec![format!("dismissed {}", problem.text)];
+    }
+
     let kind_label = if problem.is_notice() { "notice " } else { "problem" };
     let since = problem.since.map(|since| format!(" (since {})", text::format_time(since)));
     let mut lines = vec![format!("{kind_label}   {}{}", problem.text, since.unwrap_or_default())];

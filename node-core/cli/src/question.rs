@@ -1,6 +1,8 @@
 //! Implements `covey question`: questions to people.
 
-use covey_node::control::{AnswerQuestion, AskPerson, ListNodes, ListQuestions};
+use std::time::Duration;
+
+use covey_node::control::{AnswerQuestion, AskPerson, GetSession, ListNodes, ListQuestions};
 use covey_state::questions::{AnswerForm, QuestionState, QuestionView};
 use serde_json::Value;
 
@@ -10,8 +12,12 @@ use crate::{
     client::{Client, RESPONSE_TIMEOUT},
     find, node,
     out::{Out, table},
+    session::{WAITING_NOTE, briefing, is_rejection},
     text::{self, NodeNameTable},
 };
+
+/// Timeout of an answer, which the node repeats for half a minute while a leader is elected.
+const ANSWER_TIMEOUT: Duration = Duration::from_mins(1);
 
 pub(super) async fn run(client: &Client, out: &Out, verb: QuestionVerb) -> CliResult<()> {
     match verb {
@@ -49,6 +55,8 @@ async fn ask(client: &Client, out: &Out, args: QuestionArgs) -> CliResult<()> {
         role,
         key,
     };
+
+    out.note(WAITING_NOTE);
     let view = client.request_within(&request, timeout + RESPONSE_TIMEOUT).await?;
     let Some(answer) = &view.answer else {
         let text = format!("nobody answered question {} in time", view.id);
@@ -59,7 +67,8 @@ async fn ask(client: &Client, out: &Out, args: QuestionArgs) -> CliResult<()> {
     }
     out.result(&view, || answer_text(answer));
     // Exit with 1 on a rejection, so that `covey question ask … && next` stops.
-    if *answer == Value::Bool(false) { Err(CliError::Exit(1)) } else { Ok(()) }
+    let is_rejected = *answer == Value::Bool(false) || answer.as_str().is_some_and(is_rejection);
+    if is_rejected { Err(CliError::Exit(1)) } else { Ok(()) }
 }
 
 async fn answer(client: &Client, out: &Out, question: u64, text: &str) -> CliResult<()> {
@@ -67,14 +76,31 @@ async fn answer(client: &Client, out: &Out, question: u64, text: &str) -> CliRes
     let view = questions.iter().find(|view| view.id == question);
     let missing_error = || CliError::Failed(format!("there is no question {question}"));
     let answer = parse(&view.ok_or_else(missing_error)?.form, text)?;
-    let text = format!("answered question {question}");
-    client.change(out, &AnswerQuestion { question, answer }, &text).await
+
+    client.request_within(&AnswerQuestion { question, answer }, ANSWER_TIMEOUT).await?;
+    out.done(&format!("answered question {question}"));
+    Ok(())
 }
 
 async fn list(client: &Client, out: &Out) -> CliResult<()> {
     let questions = client.request(&ListQuestions { question: None }).await?;
     let names = node::names_for(client, out).await?;
-    out.result(&questions, || question_table(&questions, &names));
+
+    let mut paragraphs = vec![question_table(&questions, &names)];
+    for question in questions.iter().filter(|question| question.state == QuestionState::Open) {
+        let mut texts: Vec<String> =
+            question.link.iter().chain(&question.details).cloned().collect();
+        if let Some(session) = question.session
+            && let Ok(view) = client.request(&GetSession { session }).await
+        {
+            texts.extend(briefing(&view, &names));
+        }
+        if !texts.is_empty() {
+            paragraphs.push(format!("Question {}:\n{}", question.id, texts.join("\n\n")));
+        }
+    }
+
+    out.result(&questions, || paragraphs.join("\n\n"));
     Ok(())
 }
 
@@ -104,16 +130,16 @@ fn question_table(questions: &[QuestionView], names: &NodeNameTable) -> String {
             text::format_time(question.deadline),
             question.text.clone(),
             answer,
-            question.answered_by.map_or_else(String::new, |node| names.of(node)),
+            match (question.answered_by, &question.answered_on) {
+                (Some(node), Some(device)) => format!("{device}, through {}", names.of(node)),
+                (Some(node), None) => names.of(node),
+                (None, _) => String::new(),
+            },
         ]
     };
     let rows: Vec<_> = questions.iter().map(row).collect();
     let head = [">NUMBER", "STATE", "ASKED BY", "DEADLINE", "QUESTION", "ANSWER", "BY"];
-    let attachments = questions.iter().flat_map(|question| {
-        let texts = question.link.iter().chain(&question.details);
-        texts.map(move |text| format!("Question {}: {text}", question.id))
-    });
-    [table(&head, &rows)].into_iter().chain(attachments).collect::<Vec<_>>().join("\n\n")
+    table(&head, &rows)
 }
 
 /// Lists the possible answers to an open question.

@@ -126,9 +126,8 @@ fn schedule_table(schedules: &[ScheduleView], now: Wall) -> String {
         return "No schedules yet. Add one: covey schedule add NAME '0 2 * * *' -- COMMAND"
             .to_owned();
     }
-    let run_summary = |run: &ScheduledRun| {
-        format!("{} {} ago", state_label(run.state), text::ago(now, run.planned))
-    };
+    let run_summary =
+        |run: &ScheduledRun| format!("{} {} ago", state_label(run), text::ago(now, run.planned));
     let row = |schedule: &ScheduleView| {
         vec![
             schedule.name.to_string(),
@@ -147,7 +146,7 @@ fn schedule_details(schedule: &ScheduleView) -> String {
     let row = |run: &ScheduledRun| {
         vec![
             text::format_time(run.planned),
-            state_label(run.state).to_owned(),
+            state_label(run).to_owned(),
             run.count.to_string(),
             run.task.map_or_else(|| "-".to_owned(), |task| task.to_string()),
             run.reason.as_ref().map_or("", Excerpt::as_str).to_owned(),
@@ -164,12 +163,14 @@ fn schedule_details(schedule: &ScheduleView) -> String {
     format!("{}\n\n{table}", lines.join("\n"))
 }
 
-fn state_label(state: RunState) -> &'static str {
-    match state {
+fn state_label(run: &ScheduledRun) -> &'static str {
+    let is_cancelled = run.reason.as_ref().is_some_and(|reason| reason.as_str() == "cancelled");
+    match run.state {
         RunState::Waiting => "waiting",
         RunState::Queued => "queued",
         RunState::Running => "running",
         RunState::Done => "done",
+        RunState::Failed if is_cancelled => "cancelled",
         RunState::Failed => "failed",
         RunState::Missed => "missed",
         RunState::Skipped => "skipped",

@@ -1,5 +1,6 @@
 //! Implements `covey session` and `covey ask`.
 
+mod outcome;
 mod subject;
 
 use std::time::Duration;
@@ -10,13 +11,14 @@ use covey_node::control::{
     ListProtocols, ListSessions, StartSession, WaitForSession,
 };
 use covey_state::sessions::{
-    FailurePolicy, NoteKind, NoteView, ProtocolView, SessionEnd, SessionRow, SessionState,
-    SessionView, TextResult,
+    FailurePolicy, NoteKind, NoteView, ParticipantState, ParticipantView, ProtocolView, SessionRow,
+    SessionState, SessionView, TextResult,
 };
 use covey_types::event::Excerpt;
-use serde_json::Value;
 use tokio::signal::ctrl_c;
 
+pub(super) use self::outcome::is_rejection;
+use self::outcome::{check_result, has_people};
 use super::{
     CliError, CliResult,
     args::{AskModelsArgs, SessionArgs, SessionVerb},
@@ -26,12 +28,13 @@ use super::{
     text::{self, NodeNameTable},
 };
 
-/// Options of a vote that reject the proposal.
-const REJECTIONS: [&str; 2] = ["reject", "no"];
 /// Duration of one request that waits for the end of a session; the node allows an hour.
 const WAIT_STEP: Duration = Duration::from_mins(10);
 /// Exit code after Ctrl-C, as in a shell.
 const INTERRUPTED: u8 = 130;
+/// Note of a command that waits for people.
+pub(super) const WAITING_NOTE: &str =
+    "waiting for an answer in the window, on a paired phone, or by `covey question answer` ...";
 
 pub(super) async fn run(client: &Client, out: &Out, verb: SessionVerb) -> CliResult<()> {
     match verb {
@@ -52,8 +55,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SessionVerb) -> CliRes
         SessionVerb::Wait { session, timeout } => {
             let request = WaitForSession { session, wait_ms: Some(text::millis(timeout)) };
             let view = client.request_within(&request, timeout + RESPONSE_TIMEOUT).await?;
-            show(client, out, &view).await?;
-            return check_result(session, view.end.as_ref());
+            return conclude(client, out, &view).await;
         }
         SessionVerb::Say { session, agent, word } => {
             let agent = Some(agent);
@@ -86,6 +88,7 @@ async fn start(client: &Client, out: &Out, args: SessionArgs) -> CliResult<()> {
         (false, true) => FailurePolicy::Continue,
     };
     let subject = subject::read(client, out, args.about, args.input).await?;
+    let asks_people = args.with.iter().flatten().any(|name| name.starts_with("person:"));
     let request = StartSession {
         protocol: args.protocol,
         subject: subject.text,
@@ -107,14 +110,19 @@ async fn start(client: &Client, out: &Out, args: SessionArgs) -> CliResult<()> {
         wait_ms: None,
     };
     let response = client.request(&request).await?;
-    let wait = args.wait.or_else(|| subject.has_document.then_some(Duration::MAX));
+
+    // Without the wait, the next step of a script would run before anybody has approved it.
+    let wait = args.wait.or_else(|| (asks_people || subject.has_document).then_some(Duration::MAX));
     let Some(wait) = wait.filter(|wait| !wait.is_zero()) else {
         out.result(&response, || response.session.to_string());
         return Ok(());
     };
+
+    if asks_people {
+        out.note(WAITING_NOTE);
+    }
     let view = wait_or_cancel(client, out, response.session, wait).await?;
-    show(client, out, &view).await?;
-    check_result(response.session, view.end.as_ref())
+    conclude(client, out, &view).await
 }
 
 /// Prints the answer of the majority, and on standard error the response of each model.
@@ -138,12 +146,12 @@ pub(super) async fn ask(client: &Client, out: &Out, args: AskModelsArgs) -> CliR
     if out.json {
         out.result(&view, String::new);
     } else {
-        out.note(&responses_text(&view, &node::names_for(client, out).await?));
+        out.note(&responses_text(&view, "MODEL", &node::names_for(client, out).await?));
         if let Some(answer) = answer {
             out.line(&answer.text);
         }
     }
-    check_result(session, view.end.as_ref())
+    check_result(&view)
 }
 
 /// Waits at most `limit` for the end of a session that this command started. Ctrl-C cancels it.
@@ -176,36 +184,50 @@ async fn wait_or_cancel(
 }
 
 /// Lists the response or the failure of each participant, and then the result.
-fn responses_text(view: &SessionView, names: &NodeNameTable) -> String {
+fn responses_text(view: &SessionView, heading: &str, names: &NodeNameTable) -> String {
+    let responses = response_table(view, heading, names);
+    format!("{responses}\nsession {}: {}", view.row.id, view.row.summary)
+}
+
+fn response_table(view: &SessionView, heading: &str, names: &NodeNameTable) -> String {
+    let missing = if view.end.is_some() { "not waited for" } else { "no answer yet" };
     let rows = view.participants.iter().map(|participant| {
         let is_failure = |note: &&NoteView| {
             note.kind == NoteKind::Failed && note.agent.as_ref() == Some(&participant.agent)
         };
         let response = match view.journal.iter().find(is_failure) {
             Some(failure) => failure.text.clone(),
-            None if participant.remark.is_empty() => "not waited for".to_owned(),
+            None if participant.state == ParticipantState::Awaited => missing.to_owned(),
             None => participant.remark.replace('\n', " "),
         };
         let node = participant.node.map_or_else(String::new, |node| names.of(node));
-        vec![participant.agent.to_string(), node, response]
+        vec![participant.label(), node, response]
     });
     let rows: Vec<_> = rows.collect();
-    let responses = table(&["MODEL", "COMPUTER", "ANSWER"], &rows);
-    format!("{responses}\nsession {}: {}", view.row.id, view.row.summary)
+    table(&[heading, "COMPUTER", "ANSWER"], &rows)
 }
 
-/// Returns an error unless the session has ended with a decision other than a rejection.
-fn check_result(session: u64, end: Option<&SessionEnd>) -> CliResult<()> {
-    let is_rejection = |result: &str| {
-        let result: Value = serde_json::from_str(result).unwrap_or_default();
-        let winner = result.get("winner").and_then(Value::as_str).unwrap_or_default();
-        REJECTIONS.iter().any(|option| winner.eq_ignore_ascii_case(option))
-    };
-    match end {
-        None => Err(CliError::TimedOut(format!("session {session} has not ended in time"))),
-        Some(SessionEnd::Finished { settled: true, result, .. }) if !is_rejection(result) => Ok(()),
-        Some(_) => Err(CliError::Exit(1)),
+/// Returns the texts that a person reads before answering in a session: the place of a long subject,
+/// and the responses of the others.
+pub(super) fn briefing(view: &SessionView, names: &NodeNameTable) -> Vec<String> {
+    let id = view.row.id;
+    let subject =
+        view.subject_bytes.map(|_| format!("Read the whole text: covey session subject {id}"));
+    // The judges of a panel must not learn the authors.
+    let shows_others = view.participants.len() > 1 && view.row.protocol != "panel";
+    let responses = shows_others.then(|| response_table(view, "WHO", names));
+    subject.into_iter().chain(responses).collect()
+}
+
+/// Prints the end of a wait, and returns an error unless a script may continue.
+async fn conclude(client: &Client, out: &Out, view: &SessionView) -> CliResult<()> {
+    if has_people(view) && view.end.is_some() && view.text.is_none() {
+        let names = node::names_for(client, out).await?;
+        out.result(view, || responses_text(view, "WHO", &names));
+    } else {
+        show(client, out, view).await?;
     }
+    check_result(view)
 }
 
 async fn show(client: &Client, out: &Out, view: &SessionView) -> CliResult<()> {
@@ -216,7 +238,7 @@ async fn show(client: &Client, out: &Out, view: &SessionView) -> CliResult<()> {
 
 fn session_table(rows: &[SessionRow]) -> String {
     if rows.is_empty() {
-        return "No sessions yet. Start one: covey session start --help".to_owned();
+        return "No sessions yet. Ask people or models: covey session --help".to_owned();
     }
     let row = |row: &SessionRow| {
         vec![
@@ -236,11 +258,17 @@ fn session_table(rows: &[SessionRow]) -> String {
 fn text(view: &SessionView, names: &NodeNameTable) -> String {
     let row = &view.row;
     let result = match row.summary.as_str() {
-        "" => format!("in {}, {} of {} answered", row.phase, row.answered, row.participants),
+        "" => {
+            let left = text::span(Duration::from_millis(row.remaining_ms));
+            format!(
+                "in {}, {} of {} answered, {left} left",
+                row.phase, row.answered, row.participants
+            )
+        }
         summary => summary.to_owned(),
     };
     let state = state_label(row.state);
-    let headline = format!("session {} by {} is {state}: {result}", row.id, row.protocol);
+    let headline = format!("session {} by {} ({state}): {result}", row.id, row.protocol);
     let tally =
         view.tally.rows.iter().map(|entry| {
             vec![entry.label.clone(), entry.amount.to_string(), entry.max.to_string()]
@@ -248,28 +276,30 @@ fn text(view: &SessionView, names: &NodeNameTable) -> String {
     let tally: Vec<_> = tally.collect();
     let participants = view.participants.iter().map(|participant| {
         let node = participant.node.map_or_else(String::new, |node| names.of(node));
-        vec![participant.agent.to_string(), node, participant.remark.clone()]
+        vec![participant.label(), node, participant.remark.clone()]
     });
     let participants: Vec<_> = participants.collect();
-    let journal: Vec<_> = view.journal.iter().map(|note| journal_row(note, names)).collect();
-    let unit = view.tally.unit.to_uppercase();
+    let journal: Vec<_> = view.journal.iter().map(|note| journal_row(view, note, names)).collect();
+    let unit = format!(">{}", view.tally.unit.to_uppercase());
     let threshold_line = view.tally.threshold.as_ref();
     let threshold_line = threshold_line
         .map(|threshold| format!("\nrequired {}: {}", threshold.label, threshold.amount));
     [
         headline
             + &view.text.as_ref().map_or_else(String::new, |text| text_result_summary(view, text)),
-        table(&["TALLY", ">", ">OF"], &tally) + &threshold_line.unwrap_or_default(),
-        table(&["PARTICIPANT", "NODE", &unit], &participants),
-        table(&[">AFTER", "ROUND", "EVENT", "AGENT", "RELAYED BY", "MESSAGE"], &journal),
+        table(&["TALLY", &unit, ">OF"], &tally) + &threshold_line.unwrap_or_default(),
+        table(&["PARTICIPANT", "COMPUTER", "ANSWER"], &participants),
+        table(&[">AFTER", "ROUND", "EVENT", "WHO", "RELAYED BY", "MESSAGE"], &journal),
     ]
     .join("\n\n")
 }
 
 /// Describes a written result: the text, objections, and the cost.
 fn text_result_summary(view: &SessionView, result: &TextResult) -> String {
-    let objections =
-        result.dissent.iter().map(|(agent, text)| format!("\n{agent} objects: {text}"));
+    let objections = result
+        .dissent
+        .iter()
+        .map(|(agent, text)| format!("\n{} objects: {text}", label_of(view, agent)));
     let objections: String = objections.collect();
     let tokens = result.tokens.map_or_else(String::new, |tokens| format!(", {tokens} tokens"));
     let credits = result
@@ -280,7 +310,13 @@ fn text_result_summary(view: &SessionView, result: &TextResult) -> String {
     format!("\n\n{}\n{objections}\ncost: {cost}", result.text)
 }
 
-fn journal_row(note: &NoteView, names: &NodeNameTable) -> Vec<String> {
+/// Returns the words for the participant called `name`.
+fn label_of(view: &SessionView, name: &str) -> String {
+    let participant = view.participants.iter().find(|other| other.agent.as_str() == name);
+    participant.map_or_else(|| name.to_owned(), ParticipantView::label)
+}
+
+fn journal_row(view: &SessionView, note: &NoteView, names: &NodeNameTable) -> Vec<String> {
     let kind = match note.kind {
         NoteKind::Asked => "asked",
         NoteKind::Answered => "answered",
@@ -288,12 +324,13 @@ fn journal_row(note: &NoteView, names: &NodeNameTable) -> Vec<String> {
         NoteKind::Replaced => "replaced by",
         NoteKind::Ended => "ended",
     };
-    let participants: Vec<&str> = note.participants.iter().map(|name| name.as_str()).collect();
+    let concerned = note.agent.iter().chain(&note.participants);
+    let labels: Vec<String> = concerned.map(|name| label_of(view, name.as_str())).collect();
     vec![
         text::span(Duration::from_micros(note.after_us)),
         note.round.to_string(),
         kind.to_owned(),
-        note.agent.as_ref().map_or_else(|| participants.join(" "), ToString::to_string),
+        labels.join(", "),
         note.submitted_by.map_or_else(String::new, |node| names.of(node)),
         Excerpt::new(&note.text).into(),
     ]
@@ -325,41 +362,10 @@ fn state_label(state: SessionState) -> &'static str {
         SessionState::Running => "running",
         SessionState::Settled => "completed",
         SessionState::Unsettled => "no result",
-        SessionState::NoQuorum => "no quorum",
+        SessionState::NoQuorum => "too few answers",
         SessionState::Aborted => "aborted",
         SessionState::OverBudget => "over budget",
         SessionState::Expired => "expired",
         SessionState::Cancelled => "cancelled",
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::process::ExitCode;
-
-    use super::*;
-
-    #[test]
-    fn waiting_for_a_session_that_still_runs_fails() {
-        let error = check_result(7, None).unwrap_err();
-
-        assert_eq!(error.exit_code(), ExitCode::from(4));
-    }
-
-    #[test]
-    fn only_a_decision_other_than_a_rejection_is_a_success() {
-        let code =
-            |end: SessionEnd| check_result(7, Some(&end)).err().map(|error| error.exit_code());
-        let finished = |settled, result: &str| SessionEnd::Finished {
-            settled,
-            summary: String::new(),
-            result: result.to_owned(),
-        };
-
-        assert_eq!(code(finished(true, r#"{"winner":"approve"}"#)), None);
-        assert_eq!(code(finished(true, r#"{"winner":"reject"}"#)), Some(ExitCode::FAILURE));
-        assert_eq!(code(finished(true, r#"{"winner":"No"}"#)), Some(ExitCode::FAILURE));
-        assert_eq!(code(finished(false, r#"{"winner":null}"#)), Some(ExitCode::FAILURE));
-        assert_eq!(code(SessionEnd::Expired), Some(ExitCode::FAILURE));
     }
 }

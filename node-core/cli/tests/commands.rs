@@ -728,6 +728,27 @@ fn service_with_replicas_is_addressed_by_its_name() {
 }
 
 #[test]
+fn stop_and_restart_report_their_outcome() {
+    let node = Node::start("UTC");
+    let folder = tempfile::tempdir().unwrap();
+    let broken = folder.path().join("broken");
+    let script = format!(
+        "test -e {} && exit 3; exec python3 -m http.server --bind 127.0.0.1 $PORT",
+        broken.display()
+    );
+    node.run_ok(&["start", "web", "--port", "0", "--", "sh", "-c", &script]);
+
+    assert_eq!(node.run_ok(&["stop", "web"]).trim(), "stopped web");
+    assert_eq!(node.run_ok(&["restart", "web"]).trim(), "restarted web");
+    node.run_ok(&["status", "web"]);
+
+    fs::write(broken, "").unwrap();
+    let failure = node.run(&["restart", "web"]);
+    assert_eq!(failure.status.code(), Some(1), "{failure:?}");
+    assert!(String::from_utf8_lossy(&failure.stderr).contains("code 3"), "{failure:?}");
+}
+
+#[test]
 fn errors_are_json_for_programs() {
     let node = Node::start("UTC");
     let empty_folder = tempfile::tempdir().unwrap();

@@ -2,23 +2,41 @@
 //!
 //! A problem is a state that is computed on request, and is open until its cause is gone. The node
 //! derives the list from its state (`node/problems.rs`). The shell adds the faults that it detects
-//! itself, by [`Input::Problems`](crate::Input::Problems). A [`ProblemWatch`] turns lasting
-//! problems into breaches, so that a steward raises one alert for each.
+//! itself, by [`Input::Problems`](crate::Input::Problems).
+//!
+//! A problem that lasts gets an [`Alert`](crate::records::Alert), a shared value that numbers its
+//! episode and records its end. One member, the steward, writes the alerts of the problems that
+//! every node derives. A node writes those of the problems that it alone sees, and the other nodes
+//! list these too. The steward compares list and alerts with the receipts of each receiver, and
+//! sends the difference. No queue of messages exists, and no step needs a majority.
 //!
 //! To add a kind of problem, add a row to `covey_types::alert::ProblemKind`, and call
 //! [`ProblemView::new`] in the node or in the shell. Clients show every kind alike.
 //!
+//! # Invariants
+//!
+//! - **A1 One.** A rule and a subject have at most one alert, regardless of the number of stewards
+//!   and decisions.
+//! - **A4 Current.** A problem is announced only while it is in the list of the sender, and its end
+//!   only to receivers that have accepted its beginning.
+//!
 //! # Not here
 //!
-//! Thresholds, stewards and notifications: `monitor`.
+//! Thresholds: `monitor`. HTTP and email: `covey_node::serve::notifications`.
 
+mod key;
+mod notification;
 mod remedy;
 mod stake;
 mod view;
 mod watch;
 
 pub use covey_types::alert::{ProblemKind, ProblemSeverity};
+pub use key::{ProblemCommand, ProblemKey};
+pub(crate) use key::{alerts, dismissals};
+pub(crate) use notification::Deliveries;
+pub use notification::{DeliveryOutcome, Notification, NotificationContent};
 pub use remedy::{Remedy, RemedyAction};
 pub use stake::{DataAtStake, Operation};
 pub use view::{ProblemView, rule_title};
-pub use watch::ProblemWatch;
+pub(crate) use watch::ProblemWatch;

@@ -21,7 +21,9 @@ mod views;
 mod write;
 mod writer;
 
-pub use alert::{Acknowledged, Alert, AlertChange, AlertSilence, Breach, Muted};
+pub use alert::{
+    Alert, AlertState, Breach, Dismissal, ProblemReceipt, QuestionReceipt, ReceiverId,
+};
 pub use amendment::Amendment;
 pub use clock::{Causality, VectorClock};
 pub use data::{DataRecord, Discarded, ReplacementOrder, ReplacementRecord};

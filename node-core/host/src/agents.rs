@@ -33,7 +33,7 @@ use tokio::{
 };
 
 pub use self::measure::AgentMeasure;
-pub use self::requirements::{abandoned_folder, check_requirement};
+pub use self::requirements::{abandoned_folder, check_requirement, engine_folder};
 use crate::{
     call::{LocalCall, LocalCallError},
     config::HostConfig,

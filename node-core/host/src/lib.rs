@@ -55,7 +55,7 @@ mod sampler;
 mod sandbox;
 pub mod sharded;
 
-pub use agents::{AgentMeasure, Host, abandoned_folder, check_requirement};
+pub use agents::{AgentMeasure, Host, abandoned_folder, check_requirement, engine_folder};
 pub use call::{LocalCall, LocalCallError};
 pub use certificate::CertificateError;
 pub use config::HostConfig;

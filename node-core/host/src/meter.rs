@@ -5,12 +5,13 @@ use std::{
         Arc, OnceLock,
         atomic::{AtomicU32, AtomicU64, Ordering},
     },
-    time::Duration,
+    time::{Duration, Instant},
 };
 
 use bytes::Bytes;
 use covey_core::monitor::{Histogram, bucket_of};
 use covey_types::{DurationExt as _, agent::is_callers_mistake};
+use parking_lot::Mutex;
 
 use super::{call::LocalCallError, methods::MethodMeter};
 
@@ -24,11 +25,36 @@ pub(super) struct InstanceMeter {
     latency_sum_ns: AtomicU64,
     /// Responses per bucket since the last [`Self::take_latency`]; allocated by the first response.
     buckets: OnceLock<Box<[AtomicU32]>>,
-    /// CPU time in milliseconds; [`UNKNOWN`] if not measured.
-    cpu_ms: AtomicU64,
+    cpu: Mutex<Option<CpuReading>>,
     /// Resident memory in KiB; `UNKNOWN` if not measured.
     memory_kib: AtomicU64,
     pub(super) methods: MethodMeter,
+}
+
+/// CPU time of an instance. Readings are up to several seconds apart, so the rate needs their times.
+#[derive(Clone, Copy, Debug)]
+struct CpuReading {
+    at: Instant,
+    total: Duration,
+    /// Microseconds of CPU time per second since the previous reading.
+    us_per_s: Option<u64>,
+}
+
+impl CpuReading {
+    /// Shortest span of a rate: about one second, the resolution of the metrics.
+    const MIN_SPAN: Duration = Duration::from_millis(900);
+    /// Age from which a rate is no longer current: several missed readings of a stack.
+    const MAX_AGE: Duration = Duration::from_secs(30);
+
+    fn followed_by(self, at: Instant, total: Duration) -> Self {
+        let span = at - self.at;
+        if span < Self::MIN_SPAN {
+            return self;
+        }
+
+        let us_per_s = total.saturating_sub(self.total).as_nanos() / span.as_millis();
+        Self { at, total, us_per_s: us_per_s.try_into().ok() }
+    }
 }
 
 /// Marks a value that was not measured.
@@ -41,7 +67,7 @@ impl InstanceMeter {
             failed: AtomicU64::new(0),
             latency_sum_ns: AtomicU64::new(0),
             buckets: OnceLock::new(),
-            cpu_ms: AtomicU64::new(UNKNOWN),
+            cpu: Mutex::default(),
             memory_kib: AtomicU64::new(UNKNOWN),
             methods: MethodMeter::default(),
         }
@@ -117,15 +143,17 @@ impl InstanceMeter {
 
     /// Records the resource usage of the instance's processes.
     pub(super) fn set_usage(&self, cpu: Option<Duration>, memory_kib: u64) {
-        if let Some(cpu) = cpu {
-            let ms = u64::try_from(cpu.as_millis()).unwrap_or(UNKNOWN);
-            self.cpu_ms.store(ms, Ordering::Relaxed);
+        if let Some(total) = cpu {
+            let mut reading = self.cpu.lock();
+            let at = Instant::now();
+            let first = CpuReading { at, total, us_per_s: None };
+            *reading = Some(reading.map_or(first, |last| last.followed_by(at, total)));
         }
         self.memory_kib.store(memory_kib, Ordering::Relaxed);
     }
 
-    pub(super) fn cpu_ms(&self) -> Option<u64> {
-        load_if_measured(&self.cpu_ms)
+    pub(super) fn cpu_us_per_s(&self) -> Option<u64> {
+        self.cpu.lock().filter(|reading| reading.at.elapsed() < CpuReading::MAX_AGE)?.us_per_s
     }
 
     pub(super) fn memory_kib(&self) -> Option<u64> {
@@ -140,6 +168,15 @@ fn load_if_measured(value: &AtomicU64) -> Option<u64> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn cpu_time_of_five_seconds_makes_no_peak() {
+        let first = CpuReading { at: Instant::now(), total: Duration::ZERO, us_per_s: None };
+
+        let next = first.followed_by(first.at + Duration::from_secs(5), Duration::from_secs(1));
+
+        assert_eq!(next.us_per_s, Some(200_000));
+    }
 
     #[test]
     fn latency_is_read_once_and_accumulates() {
@@ -173,7 +210,7 @@ mod tests {
             (4, 2),
             "an error of the caller does not count as a failure of the agent"
         );
-        assert_eq!((meter.cpu_ms(), meter.memory_kib()), (None, None), "not measured");
+        assert_eq!((meter.cpu_us_per_s(), meter.memory_kib()), (None, None), "not measured");
         let methods = meter.methods.all();
         let counts = methods.iter().map(|measure| {
             (&*measure.method, measure.calls, measure.failed, measure.latency.count())

@@ -47,7 +47,7 @@ pub(crate) use folder::{DATABASE, IDENTITY, open_folder};
 pub use identity::IdentityError;
 pub(crate) use inputs::DriverInputs;
 pub use inputs::InputSource;
-pub use lock::Holder;
+pub use lock::{Holder, Lock, LockFailure};
 pub(crate) use name_lease_clock::NameLeaseClock;
 pub(crate) use parts::NodeParts;
 pub use quarantine::{

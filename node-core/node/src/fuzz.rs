@@ -18,7 +18,7 @@ use crate::{
         inspect::{
             LinksQuery, MethodsQuery, NodeLogQuery, RemovalQuery, ServicesQuery, StateQuery,
         },
-        monitor::MetricQuery,
+        monitor::{MetricQuery, MirrorQuery},
         traces::{SpansQuery, TracesQuery},
         traffic::TrafficReport,
     },
@@ -69,6 +69,7 @@ pub const PARSERS: &[Parser] = &[
     query::<LinksQuery>(),
     query::<MethodsQuery>(),
     query::<MetricQuery>(),
+    query::<MirrorQuery>(),
     query::<LastExportQuery>(),
     query::<MountsQuery>(),
     query::<NodeLogQuery>(),

@@ -5,7 +5,6 @@ mod crdt;
 mod guard;
 mod jobs;
 mod logs;
-mod monitor;
 mod replay;
 mod sessions;
 mod settings;

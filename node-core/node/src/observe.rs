@@ -1,5 +1,6 @@
-//! Observation of the cluster: metrics, alerts, traces, traffic, log replication, and diagnosis.
+//! Observation of the cluster: metrics, traces, traffic, log replication, and diagnosis.
 
+pub(crate) mod availability;
 pub(crate) mod change_events;
 pub mod doctor;
 pub mod inspect;

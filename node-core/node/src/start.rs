@@ -34,9 +34,11 @@ use crate::{
         identity,
     },
     guard::{self, Guard, Rules},
-    observe::{change_events, doctor::DoctorConfig, inspect, log_copies, monitor, traces},
+    observe::{
+        availability, change_events, doctor::DoctorConfig, inspect, log_copies, monitor, traces,
+    },
     rpc::{HostedAgents, NodeRpc, Routes, Rpc, handoff},
-    serve::{gateway, https, mcp, model_copies, models, scrape, wake::WakeOnLan},
+    serve::{gateway, https, mcp, model_copies, models, notifications, scrape, wake::WakeOnLan},
     settings::{self, NodeSettings, SettingsFile},
     work::{
         balancer, catalogs, exec, images, jobs, last_exports, leftovers, maps, messages::Messages,
@@ -186,7 +188,8 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     change_events::start(&base);
     inspect::start(&base, &rpc);
     log_copies::start(&base, rpc.clone());
-    let monitor = monitor::start(&base, &rpc, &settings, options.data_dir.clone(), sampler);
+    let monitor = monitor::start(&base, &rpc, &settings, options.data_dir.clone(), sampler, cpus);
+    let availability = availability::start(&base, &rpc, options.path("uptime"), names.clone());
     let traces = traces::start(&base, &rpc, settings.clone());
 
     let models = models::start(&base, rpc.clone(), settings.clone(), options.path("models.json"));
@@ -200,12 +203,14 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         models.clone(),
         wake.clone(),
         settings.clone(),
+        monitor.traffic().clone(),
     );
     let [keys, devices] = ["https", "devices.json"].map(|name| options.path(name));
     let https = https::start(&base, rpc.clone(), keys, devices);
     if !options.is_local() {
         https.listen(&base, gateway.with_own_connections());
     }
+    notifications::start(&base, &rpc, &settings, https.devices().clone());
     let mcp = mcp::start(&base, gateway.with_own_connections(), names);
 
     let messages = Messages::new(&base, rpc.clone(), traces);
@@ -246,6 +251,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         name_lease: NameLeaseClock::default(),
         sealed_bids,
         monitor,
+        availability,
         content,
         jobs,
         maps,
@@ -259,6 +265,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
         model_copies,
         models,
         listen: options.listen.as_slice().into(),
+        is_isolated: options.is_isolated,
         wake,
     })
 }

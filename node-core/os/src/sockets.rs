@@ -64,6 +64,30 @@ pub fn is_own_client(client: SocketAddr, port: u16) -> io::Result<bool> {
     Ok(!sockets.is_empty() && sockets.iter().all(TcpSocketEntry::is_of_this_user))
 }
 
+/// Returns the environment variable `name` of the process that has connected from the address
+/// `client`; `None` if that process lacks the variable, or cannot be inspected.
+///
+/// # Errors
+///
+/// The tables cannot be read.
+pub fn client_variable(client: SocketAddr, name: &str) -> io::Result<Option<String>> {
+    let client = SocketAddr::new(client.ip().to_canonical(), client.port());
+    let sockets = read(IPV4_TABLE)?.chain(read(IPV6_TABLE).into_iter().flatten());
+    let inodes: Vec<u64> =
+        sockets.filter(|socket| socket.local == client).map(|socket| socket.inode).collect();
+
+    let value_in_client = |entry: fs::DirEntry| {
+        let process = entry.file_name().to_str()?.parse().ok()?;
+        let environment = fs::read(entry.path().join("environ")).ok()?;
+        let environment = String::from_utf8_lossy(&environment);
+        let mut variables = environment.split('\0');
+        let value = variables.find_map(|it| it.strip_prefix(name)?.strip_prefix('='))?;
+        let is_client = inodes_of(process).ok()?.iter().any(|inode| inodes.contains(inode));
+        is_client.then(|| value.to_owned())
+    };
+    Ok(fs::read_dir("/proc")?.flatten().find_map(value_in_client))
+}
+
 /// Returns the sockets that may get the connections to `port` of 127.0.0.1, or else of `::1`.
 ///
 /// # Errors

@@ -16,7 +16,8 @@
 //! - **$5 Own accounts only.** A node spends from its owner's account and from those of its agents.
 //!   Only the node of an agent's latest known instance acts for the agent.
 //! - **$6 Paid as served.** The holder of a reservation pays for the reported part of the span in
-//!   which the target was available, and for a rest that the holder gives up.
+//!   which the target was available, and for half of a rest that the holder gives up.
+//! - **$7 One holder.** No two reservations of one target overlap.
 //!
 //! Checked by `economics/tests` against models with random seeds, and by the simulation `market`.
 //!

@@ -22,6 +22,8 @@
 //!   fair.
 //! - **K7 People answer for themselves.** The response of a person is the answer to a question to
 //!   people, which is open exactly while the session awaits that person.
+//! - **K8 People decide.** A round that asks people has no result without the answer of one of them,
+//!   and no answer of a model or an agent turns their rejection into an approval.
 //!
 //! Checked by `sessions/tests`, simulation `sessions`, and `tests/cluster/sessions.rs`.
 //!
@@ -56,6 +58,7 @@ mod schema;
 mod session;
 #[cfg(test)]
 mod tests;
+mod turnout;
 mod view;
 
 pub use command::{

@@ -13,8 +13,8 @@ use super::{
 };
 
 /// Oldest readable format.
-pub(super) const OLDEST_FORMAT: i64 = 8;
-const TABLES: &str = include_str!("../migrations/0008_tables.sql");
+pub(super) const OLDEST_FORMAT: i64 = 9;
+const TABLES: &str = include_str!("../migrations/0009_tables.sql");
 
 /// Migration steps: step `n` leads from format `OLDEST_FORMAT + n` to the next.
 ///

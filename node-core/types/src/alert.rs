@@ -135,6 +135,15 @@ impl AlertRule {
         format!("{}{unit}", self.amount(value))
     }
 
+    /// Returns `true` if a problem of this rule keeps its agent from serving.
+    #[must_use]
+    pub fn is_agent_outage(self) -> bool {
+        matches!(
+            self,
+            Self::Restarts | Self::Problem(ProblemKind::AgentUnplaced | ProblemKind::DataWaiting)
+        )
+    }
+
     /// Returns the severity.
     #[must_use]
     pub fn severity(self) -> Severity {

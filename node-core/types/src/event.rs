@@ -229,22 +229,20 @@ pub enum EventKind {
     SessionStarted { session: u64, protocol: String, participants: u32, subject: Excerpt },
     /// A session ended.
     SessionEnded { session: u64, protocol: String, outcome: SessionOutcome, summary: Excerpt },
-    /// An alert was raised; two concurrent stewards may both record the same episode.
-    AlertRaised {
+    /// A problem has lasted; two concurrent stewards may both record the same episode.
+    ProblemOpened {
         rule: AlertRule,
         subject: Subject,
         severity: Severity,
-        value: Option<i64>,
+        text: Excerpt,
         episode: u64,
     },
-    /// An alert raised at `raised` was cleared.
-    AlertCleared { rule: AlertRule, subject: Subject, raised: Wall, episode: u64 },
-    /// A user muted the alerts of a rule and a subject, until a time or indefinitely.
-    AlertMuted { rule: AlertRule, subject: Subject, until: Option<Wall> },
-    /// A user unmuted the alerts of a rule and a subject.
-    AlertUnmuted { rule: AlertRule, subject: Subject },
-    /// A user acknowledged an alert.
-    AlertAcknowledged { rule: AlertRule, subject: Subject },
+    /// A lasting problem has ended in the way that `text` states.
+    ProblemEnded { rule: AlertRule, subject: Subject, text: Excerpt, episode: u64 },
+    /// A user dismissed a problem.
+    ProblemDismissed { subject: Subject, text: Excerpt },
+    /// A user took back the dismissal of a problem.
+    ProblemRestored { subject: Subject, text: Excerpt },
     /// A user set or changed a secret.
     SecretSet { name: SecretName },
     /// A user removed a secret.
@@ -300,6 +298,13 @@ pub enum EventKind {
     DataOperationFailed { name: Name, reason: Excerpt },
     /// The reporting node deleted the leftover files of `count` runs early, because its disk was full.
     LeftoversEvicted { count: u64 },
+    /// A browser was paired with the reporting node; `role` is that of the device.
+    DevicePaired { device: Name, role: String },
+    /// A user revoked a device of the reporting node, or its unused link.
+    DeviceRevoked { device: Name },
+    /// A paired device sent the reporting node a command that changes something. `action` is the
+    /// title of the command, and `target` the name or number of its object.
+    DeviceRequested { device: Name, action: String, target: Option<Excerpt> },
     /// Event with a kind or fields that this version does not know, or with repeats. New variants
     /// go before this one.
     #[serde(skip)]

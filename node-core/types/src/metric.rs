@@ -190,6 +190,12 @@ impl MetricUnit {
 }
 
 impl Metric {
+    /// Returns `true` if the metric counts events or bytes per second, and so has a total.
+    #[must_use]
+    pub fn is_rate(self) -> bool {
+        matches!(self.unit(), MetricUnit::PerSecond | MetricUnit::BytesPerSecond)
+    }
+
     /// Finds a metric of this kind of subject by its name, in which `agent_` may be omitted. For
     /// agents, any other short name denotes a metric that the agent reports itself.
     #[must_use]

@@ -171,8 +171,10 @@ impl Status {
             })
         };
         notifications.extend(self.questions.iter().filter(is_new).map(|question| {
-            let author = question.agent.as_deref().unwrap_or("A program");
-            let text = format!("{author} waits for an answer. The first one counts.");
+            let text = match &question.agent {
+                Some(agent) => format!("{agent} waits for an answer. The first one counts."),
+                None => "Open Covey to answer.".to_owned(),
+            };
             new_notification(Subject::Questions, question.text.clone(), &text, "#/")
         }));
         let Some(alert_times) = before.and_then(|old| old.alerted.as_ref()) else {

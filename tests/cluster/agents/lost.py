@@ -11,7 +11,7 @@ question = [{"role": "user", "content": "Name all rivers."}]
 chat = client.chat.completions.create(model=model, messages=question, max_tokens=900, stream=True)
 
 first = next(chat)
-subprocess.run(["covey", "stop", "chat"], check=True, stdout=subprocess.DEVNULL)
+subprocess.run(["covey", "stop", "chat", "--wait", "0s"], check=True, stdout=subprocess.DEVNULL)
 try:
     events = [first, *chat]
     sys.exit(f"the answer of a lost server ends like a complete one: {events[-3:]}")

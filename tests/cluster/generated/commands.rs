@@ -93,8 +93,8 @@ impl RealHome {
         let set = |changes: String| format!("agent set {name} {changes}");
         match action {
             Action::Start => self.start_line(from, agent),
-            Action::Stop => format!("stop {name}"),
-            Action::Restart => format!("restart {name}"),
+            Action::Stop => format!("stop {name} --wait 0s"),
+            Action::Restart => format!("restart {name} --wait 0s"),
             Action::Remove => format!("rm {name}"),
             Action::Edit => set(format!("restart.max_restarts={}", 5 + self.rng.below(5))),
             Action::Scale(replicas) => set(format!("--replicas {replicas}")),

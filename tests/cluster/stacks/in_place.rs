@@ -48,7 +48,7 @@ fn restore_writes_in_place_and_a_missing_disk_starts_nothing(engine: EngineKind)
     assert_eq!(describe(), original);
 
     run("umount ada");
-    run("covey restart wiki || true");
+    run("covey restart wiki --wait 0s || true");
     until("a problem names the disk", || {
         run("covey status || true").contains("/ada is not mounted")
     });
@@ -90,7 +90,7 @@ fn restore_brings_a_deleted_volume_back(engine: EngineKind) {
     // The parked containers keep the volume in use.
     desk.engine.compose(&file, &["-p", "wiki-before-covey", "down"]);
     desk.engine.compose(&file, &["down", "-v"]);
-    shell(&home, &desk, "covey restart wiki || true");
+    shell(&home, &desk, "covey restart wiki --wait 0s || true");
     until("a problem names the volume", || {
         shell(&home, &desk, "covey status || true").contains("wiki_db is missing")
     });

@@ -2,7 +2,7 @@
 
 use covey_cluster::{
     AgentViewExt as _, Computer, EngineKind, Household, Image, TIMEOUT,
-    api::{GetAgentServices, ProblemKind, ServicePhase},
+    api::{GetAgentServices, GetAvailability, ProblemKind, ServicePhase},
     await_ok, named, until,
 };
 use rustix::process::Signal;
@@ -34,6 +34,7 @@ volumes:
 
 on_each_engine! {
     restarts_of_covey_restart_no_container_and_fail_no_request,
+    time_without_covey_is_unknown_and_no_outage,
     watchdog_stops_only_the_stacks_that_can_fail_over,
     one_service_is_stopped_restarted_and_updated_alone,
     stop_by_hand_is_respected_and_reported,
@@ -75,6 +76,32 @@ fn restarts_of_covey_restart_no_container_and_fail_no_request(engine: EngineKind
     writes.assert_kept(&desk.site(8080));
     assert_eq!(["web", "clock"].map(|name| run_of(&desk, name)), runs);
     assert_each_tick_is_logged_once(&desk);
+}
+
+fn time_without_covey_is_unknown_and_no_outage(engine: EngineKind) {
+    let Some((home, mut desk)) = household_with_stack(engine) else { return };
+    let attic = home.pair_second(&desk);
+    let request = GetAvailability { name: Some(named("wiki")), span_s: None };
+    let report = || attic.node.await_reply(&request).agents.remove(0);
+    let await_uptime = || {
+        let up_ms = report().day.up_ms;
+        until("more time is recorded as up", || report().day.up_ms > up_ms + 3_000);
+    };
+    let _writer = desk.site(8080).writer();
+    attic.await_fresh_copy("wiki");
+    await_uptime();
+
+    for signal in [Signal::USR1, Signal::KILL] {
+        let before = report();
+        desk.node.signal(signal);
+        desk.node.await_exit(TIMEOUT);
+        desk.node.start();
+        await_uptime();
+
+        let after = report();
+        assert_eq!(after.outages, before.outages, "{signal:?}");
+        assert!(after.day.unknown_ms > before.day.unknown_ms);
+    }
 }
 
 fn watchdog_stops_only_the_stacks_that_can_fail_over(engine: EngineKind) {

@@ -37,7 +37,7 @@ fn class_decides_snapshots_and_failover() {
     node.cli_ok(&["stop", "tv"]);
     node.await_agent("tv", "has stopped", |agent| agent.node.is_none());
     run("umount", "--lazy", &[&home.path("usb")]);
-    node.cli_ok(&["restart", "tv"]);
+    node.cli_ok(&["restart", "tv", "--wait", "0s"]);
     node.await_status("a problem names the disk", |status| {
         status.problems.iter().any(|problem| problem.detail.contains("/usb is not mounted"))
     });

@@ -197,8 +197,8 @@ fn written_by(command: &Command) -> Vec<SharedKey> {
             vec![SharedKey::TlsKeyHolder(*authority, *node)]
         }
         Command::Revoke { node } => vec![SharedKey::Revoked(*node)],
-        Command::Alert { rule, subject, .. } => {
-            vec![SharedKey::AlertSilence(*rule, subject.clone())]
+        Command::Problem { key, .. } => {
+            vec![SharedKey::Dismissal(key.rule, key.subject.clone())]
         }
         Command::BeginGeneration { .. } => vec![SharedKey::Generation],
         // The key of the readers names the owner, which the command does not state.

@@ -40,6 +40,8 @@ pub(super) const CLUSTER: Plan = Plan {
         "::services::hundreds_of_open_connections",
         "::soak::",
         // Further cases of a promise.
+        "::availability::variants::",
+        "::time_without_covey_is_unknown",
         "::away::on_docker::compose_up",
         "::away::on_docker::crashed_stack",
         "::away::on_docker::power_loss",
@@ -76,7 +78,7 @@ pub(super) const CLUSTER: Plan = Plan {
         "::opinions::",
         "::portable::leaving_computer_passes_on_a_change",
         "::rebuild::truncated_database_log",
-        "::reservations::",
+        "::reservations::winner_is_served_first",
         "::router::agents_leave_a_lost_computer",
         "::scheduled_runs::",
         "::sessions::votes_that_do_not_count",

@@ -44,6 +44,9 @@ pub(crate) enum EverydayVerb {
         /// Stop only this service of a stack
         #[arg(long, value_name = "NAME")]
         service: Option<String>,
+        /// Time to wait until the agents have stopped; 0s: do not wait; default: their timeouts
+        #[arg(long, value_name = "SPAN", value_parser = parse_span, conflicts_with = "service")]
+        wait: Option<Duration>,
     },
     /// Restart agents, without the state that they exported
     Restart {
@@ -53,6 +56,9 @@ pub(crate) enum EverydayVerb {
         /// Restart only this service of a stack
         #[arg(long, value_name = "NAME")]
         service: Option<String>,
+        /// Time to wait until the agents run again; 0s: do not wait; default: their timeouts
+        #[arg(long, value_name = "SPAN", value_parser = parse_span, conflicts_with = "service")]
+        wait: Option<Duration>,
     },
     /// Stop agents, and delete their specifications
     #[command(aliases = ["remove", "delete"])]
@@ -85,6 +91,16 @@ pub(crate) enum EverydayVerb {
         /// Name of the agent
         #[arg(value_name = "AGENT")]
         name: Option<Name>,
+    },
+    /// Show how long agents were up, or the outages of one
+    #[command(alias = "availability", alias = "outages")]
+    Uptime {
+        /// Name of the agent; without one, a line for every agent
+        #[arg(value_name = "AGENT")]
+        name: Option<Name>,
+        /// How far back to look for outages, such as 24h or 7d
+        #[arg(long, value_name = "SPAN", default_value = "30d", value_parser = parse_span)]
+        since: Duration,
     },
     /// Print the address of an agent with a port, the same on every computer
     Url {

@@ -233,7 +233,7 @@ impl std::str::FromStr for AccountArg {
 }
 
 /// Parses an option of an auction, `name=number`.
-pub(super) fn option(text: &str) -> Result<(String, u64), String> {
+fn option(text: &str) -> Result<(String, u64), String> {
     let parts = text.split_once('=').and_then(|(name, value)| Some((name, value.parse().ok()?)));
     let (name, value) = parts.ok_or("expected name=number")?;
     Ok((name.to_owned(), value))

@@ -63,7 +63,7 @@ pub(crate) enum DeviceVerb {
 pub(crate) enum DeviceRoleChoice {
     /// Read the state of the cluster and the logs of agents
     Observer,
-    /// Also answer questions and alerts, and stop and start agents that exist
+    /// Also answer questions, dismiss problems, and stop and start agents that exist
     Responder,
     /// Also run any program, and so gain the rights of the user of this computer
     Operator,

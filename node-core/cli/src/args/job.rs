@@ -169,6 +169,11 @@ pub(crate) enum MapVerb {
         /// Name or id; of several with one name, the first in the list
         map: String,
     },
+    /// Run a job or a map again that you started in the panel of this computer
+    Repeat {
+        /// Name or id; of several with one name, the first in the list
+        map: String,
+    },
     /// Run the failed and cancelled jobs of a map that you started here, in the panel or detached
     Resume {
         /// Name or id; of several with one name, the first in the list

@@ -14,7 +14,7 @@ use crate::text;
 pub(crate) enum MetricVerb {
     /// List all metrics
     Ls,
-    /// Print time series of a node or an agent, one line per step
+    /// Print time series of a node or an agent, with totals and peaks
     Get {
         /// Name, id or id prefix of the node
         #[arg(required_unless_present = "agent")]
@@ -37,7 +37,7 @@ pub(crate) enum MetricVerb {
         #[arg(long, value_parser = text::parse_span)]
         ago: Option<Duration>,
     },
-    /// Export the metrics of all nodes that are up
+    /// Export the metrics of all nodes
     Export {
         /// Output format; default: `csv`, or `json` with `--json`
         #[arg(long, value_parser = choice::<ExportFormat>(METRIC_FORMATS))]
@@ -60,7 +60,7 @@ pub(crate) struct WindowArgs {
     /// Time range back from now, at most `31d`; default: `15m`
     #[arg(long, value_parser = text::parse_span)]
     pub(crate) span: Option<Duration>,
-    /// Length of a step; whole minutes beyond 15 minutes, and multiples of `15m` beyond two days
+    /// Length of a step; whole minutes beyond 20 minutes, and multiples of `15m` beyond two days
     #[arg(long, value_parser = text::parse_span)]
     pub(crate) step: Option<Duration>,
 }

@@ -12,7 +12,7 @@ use crate::text::parse_span;
 pub(crate) enum QuestionVerb {
     /// Ask people, and print the answer; exit code 1 after a rejection, 4 without an answer
     Ask(Box<QuestionArgs>),
-    /// Answer a question of an agent or a program
+    /// Answer a question, or cast your vote in a session
     Answer {
         /// Number of the question
         question: u64,

@@ -1,58 +1,43 @@
-//! Arguments of `covey reservation`.
+//! Arguments of `covey reserve` and `covey reservation`.
 
 use std::time::Duration;
 
 use clap::{ArgGroup, Args, Subcommand};
+use covey_types::Credits;
 
-use super::auction::option;
+use super::auction::credits;
 use crate::text::parse_span;
 
 #[derive(Debug, Subcommand)]
 pub(crate) enum ReservationVerb {
-    /// Auction time slots of a computer or a model; prints the number of each auction
-    Offer(OfferArgs),
-    /// List offered, sold and recently ended reservations
+    /// List present, future and recently ended reservations
     Ls,
-    /// Give up your reservation; the rest of its time is not refunded
+    /// Give up your reservation; of time that you paid for, half of the rest is refunded
     Release {
-        /// Number of the reservation
-        reservation: u64,
-    },
-    /// End the reservation of another user, and refund the rest of its time
-    Cancel {
-        /// Number of the reservation
-        reservation: u64,
+        /// Number of a reservation, or a computer or model for all your time there
+        reservation: String,
     },
 }
 
 #[derive(Debug, Args)]
 #[command(group = ArgGroup::new("target").required(true), after_help = "Examples:
-  covey reservation offer --computer studio --at 18:00 --for 1h
-  covey reservation offer --computer studio --at 20:00 --for 10h --count 7 --every 1d
-  covey reservation offer --model qwen3 --at 30m --for 2h --kind vickrey")]
-pub(crate) struct OfferArgs {
-    /// Computer to reserve, with its job slots and model servers
-    #[arg(long, value_name = "NODE", group = "target")]
+  covey reserve studio --for 3h
+  covey reserve studio --at 22:00 --for 8h --bid 40
+  covey reserve --model qwen3 --for 2h")]
+pub(crate) struct ReserveArgs {
+    /// Computer to reserve, with its job slots and models
+    #[arg(value_name = "NODE", group = "target")]
     pub(crate) computer: Option<String>,
-    /// Model to reserve, on all computers
+    /// Model to reserve instead, on all computers
     #[arg(long, value_name = "MODEL", group = "target")]
     pub(crate) model: Option<String>,
-    /// Start of the first slot: `18:00`, `2027-01-31 18:00`, or a span from now such as `2h`
-    #[arg(long = "at", value_name = "TIME")]
-    pub(crate) start: String,
-    /// Length of each slot
+    /// Length of the reservation
     #[arg(long = "for", value_name = "SPAN", value_parser = parse_span)]
     pub(crate) length: Duration,
-    /// Number of slots; default: 1
-    #[arg(long)]
-    pub(crate) count: Option<u32>,
-    /// Time from the start of a slot to that of the next; default: the length
-    #[arg(long, value_name = "SPAN", value_parser = parse_span, requires = "count")]
-    pub(crate) every: Option<Duration>,
-    /// Kind of auction, from `covey auction kinds`; default: english
-    #[arg(long)]
-    pub(crate) kind: Option<String>,
-    /// Option of the kind, as `name=number`
-    #[arg(long, value_name = "OPTION", value_parser = option)]
-    pub(crate) set: Vec<(String, u64)>,
+    /// Start: `18:00`, `2027-01-31 18:00`, or a span from now such as `2h`; default: now
+    #[arg(long = "at", value_name = "TIME")]
+    pub(crate) start: Option<String>,
+    /// Your bid if someone holds the time; if someone wants it later, Covey bids up to this for you
+    #[arg(long, value_name = "CREDITS", value_parser = credits)]
+    pub(crate) bid: Option<Credits>,
 }

@@ -12,16 +12,21 @@ use super::{
 };
 use crate::text::parse_span;
 
+/// Uses of sessions, for the help.
+pub(super) const USES: &str = "Examples:
+  # Approve a step of a script: the model advises, and you decide
+  git diff | covey session start vote --about 'Safe?' --with model:qwen3,person:anyone && ./merge
+  # Ask people
+  covey session start vote --about 'Restart the router?' --with person:kitchen,person:attic
+  # Ask the models
+  covey ask 'Which planet is the largest?'
+
+For other kinds of sessions, see `covey session protocols`.";
+
 #[derive(Debug, Subcommand)]
 pub(crate) enum SessionVerb {
-    /// Start a session: agents, models and people reach a result by a protocol
-    #[command(after_help = "Examples:
-  covey session start vote --about 'deploy 2.4' --with ada,ben,cal,dan,eve --wait 30s
-  git diff | covey session start review --with model:qwen3,model:gemma3
-  git diff | covey session start vote --about 'Safe to merge?' --with model:qwen3,person:anyone
-  covey session start vote --cap reviewer -o rule=unanimous
-  covey session start contract_net --about 'render scene 7' --cap render -o limit=50
-  covey session start allocation --with web,db -o 'resources=cpu=8, memory=64' --wait 1m")]
+    /// Start a vote or another session; if people take part, they decide and the others advise
+    #[command(after_help = USES)]
     Start(Box<SessionArgs>),
     /// List running and recent sessions
     Ls,
@@ -80,7 +85,7 @@ pub(crate) enum SessionVerb {
 
 #[derive(Debug, Args)]
 pub(crate) struct SessionArgs {
-    /// Protocol, from `covey session protocols`
+    /// Kind of session: `vote`, or another one from `covey session protocols`
     pub(crate) protocol: String,
     /// Subject of the session; a file or standard input is appended
     #[arg(long, value_name = "TEXT", default_value = "")]
@@ -97,44 +102,43 @@ pub(crate) struct SessionArgs {
     )]
     pub(crate) with: Option<Vec<String>>,
     /// All agents with this capability take part; if repeated, with all of them
-    #[arg(long, value_name = "CAPABILITY", conflicts_with = "with")]
+    #[arg(long, value_name = "CAPABILITY", conflicts_with = "with", help_heading = "Advanced")]
     pub(crate) cap: Option<Vec<String>>,
     /// Option of the protocol; see `covey session protocols`
     #[arg(short, long = "option", value_name = "NAME=VALUE", value_parser = pair)]
     pub(crate) options: Vec<(String, String)>,
     /// Substitutes for participants that fail
-    #[arg(long, value_name = "AGENT", value_delimiter = ',')]
+    #[arg(long, value_name = "AGENT", value_delimiter = ',', help_heading = "Advanced")]
     pub(crate) spares: Vec<Name>,
     /// Abort the session when a participant fails
-    #[arg(long, conflicts_with = "spares")]
+    #[arg(long, conflicts_with = "spares", help_heading = "Advanced")]
     pub(crate) abort: bool,
-    /// Deadline for each answer
+    /// Time to answer; default: 1h with people, 5m with models, and else 10s
     #[arg(long, value_name = "SPAN", value_parser = parse_span)]
     pub(crate) answer: Option<Duration>,
     /// Deadline for the session
-    #[arg(long, value_name = "SPAN", value_parser = parse_span)]
+    #[arg(long, value_name = "SPAN", value_parser = parse_span, help_heading = "Advanced")]
     pub(crate) time: Option<Duration>,
     /// Quorum: percentage of participants that must answer
-    #[arg(long, value_name = "PERCENT")]
+    #[arg(long, value_name = "PERCENT", help_heading = "Advanced")]
     pub(crate) quorum: Option<u8>,
     /// Maximum number of messages sent and received
-    #[arg(long, value_name = "COUNT")]
+    #[arg(long, value_name = "COUNT", help_heading = "Advanced")]
     pub(crate) messages: Option<u32>,
     /// Priority when session slots are scarce
     #[arg(
         long,
         value_parser = choice::<SessionPriority>(SESSION_PRIORITIES),
-        default_value = "normal"
-    )]
+        default_value = "normal", help_heading = "Advanced")]
     pub(crate) priority: SessionPriority,
     /// Domain of knowledge, for the weights of participants
-    #[arg(long, value_name = "NAME")]
+    #[arg(long, value_name = "NAME", help_heading = "Advanced")]
     pub(crate) domain: Option<Name>,
     /// Tag for searches
-    #[arg(long = "tag", value_name = "WORD")]
+    #[arg(long = "tag", value_name = "WORD", help_heading = "Advanced")]
     pub(crate) tags: Vec<String>,
     /// Time to wait for the end of the session; the exit code is that of `covey session wait`;
-    /// default: until the end with a file or standard input, and else 0s
+    /// default: until the end with people, a file or standard input, and else 0s
     #[arg(long, value_name = "SPAN", value_parser = parse_span)]
     pub(crate) wait: Option<Duration>,
 }

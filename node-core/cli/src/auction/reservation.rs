@@ -1,85 +1,127 @@
-//! Implements `covey reservation`.
+//! Implements `covey reserve` and `covey reservation`.
+
+use std::time::Duration;
 
 use covey_node::control::{
-    CancelReservation, ListReservations, OfferReservations, ReleaseReservation,
+    GetStatus, ListReservations, ReleaseReservation, Reserve, format_local_time,
 };
 use covey_state::{
-    economics::reservation::{ReservationTarget, ReservationView},
+    economics::{
+        auction::AuctionView,
+        reservation::{ReservationTarget, ReservationView},
+    },
     settings::write_span,
 };
-use covey_types::Credits;
+use covey_types::{Credits, NodeId, account::Account};
 
 use crate::{
-    CliResult,
-    args::{OfferArgs, ReservationVerb},
+    CliError, CliResult,
+    args::{ReservationVerb, ReserveArgs},
     client::Client,
     find::member,
     node,
     out::{Out, table},
-    text::{NodeNameTable, account, format_time, millis},
+    reserved::{span_text, target_name, time_text},
+    text::{NodeNameTable, millis},
 };
 
 pub(crate) async fn run(client: &Client, out: &Out, verb: ReservationVerb) -> CliResult<()> {
     match verb {
-        ReservationVerb::Offer(args) => offer(client, out, args).await,
         ReservationVerb::Ls => {
-            let reservations = client.request(&ListReservations { stale: false }).await?;
+            let reservations = client.request(&ListReservations { stale: true }).await?;
             let names = node::names_for(client, out).await?;
             out.result(&reservations, || list(&reservations, &names));
-            Ok(())
         }
         ReservationVerb::Release { reservation } => {
-            let request = ReleaseReservation { reservation };
-            client.show(out, &request, |()| format!("reservation {reservation} is released")).await
-        }
-        ReservationVerb::Cancel { reservation } => {
-            let request = CancelReservation { reservation };
-            client.show(out, &request, |()| format!("reservation {reservation} has ended")).await
+            let numbers = select(client, &reservation).await?;
+            for &reservation in &numbers {
+                client.request(&ReleaseReservation { reservation }).await?;
+            }
+            let line = |number| format!("reservation {number} is released");
+            out.result(&numbers, || numbers.iter().map(line).collect::<Vec<_>>().join("\n"));
         }
     }
+    Ok(())
 }
 
-async fn offer(client: &Client, out: &Out, args: OfferArgs) -> CliResult<()> {
-    let OfferArgs { computer, model, start, length, count, every, kind, set } = args;
+pub(crate) async fn reserve(client: &Client, out: &Out, args: ReserveArgs) -> CliResult<()> {
+    let ReserveArgs { computer, model, length, start, bid } = args;
     let target = match computer {
         Some(computer) => ReservationTarget::Computer(member(client, &computer).await?),
         None => ReservationTarget::Model(model.unwrap_or_default()),
     };
-    let request = OfferReservations {
-        target,
-        start,
-        length_ms: millis(length),
-        count,
-        every_ms: every.map(millis),
-        kind,
-        options: set.into_iter().collect(),
-    };
-    let response = client.request(&request).await?;
-    let numbers: Vec<String> = response.reservations.iter().map(u64::to_string).collect();
-    out.result(&response, || numbers.join("\n"));
+    let names = node::names_for(client, out).await?;
+    let me = client.request(&GetStatus {}).await?.node;
+    let name = target_name(&target, &names);
+
+    let reply = client.request(&Reserve { target, start, length_ms: millis(length), bid }).await?;
+
+    let contests = reply.auctions.iter().filter_map(|view| contest_text(view, me, &names));
+    let own = reply.reservations.iter().map(|view| format!("{name} is yours {}", time_text(view)));
+    let lines: Vec<String> = contests.chain(own).collect();
+    out.result(&reply, || lines.join("\n"));
     Ok(())
+}
+
+fn contest_text(view: &AuctionView, me: NodeId, names: &NodeNameTable) -> Option<String> {
+    let lot = view.reservation.as_ref()?;
+    let Some(Account::Owner(leader)) = view.leader else { return None };
+    let number = view.auction;
+    let min_bid = view.min_bid?;
+    let price = min_bid.saturating_sub(Credits::ONE);
+
+    let target = target_name(&lot.target, names);
+    let remaining = write_span(Duration::from_secs(view.remaining_ms?.div_ceil(1_000)));
+    let standing = if leader == me {
+        format!("Your bid of {price} leads. To follow: covey auction show {number}")
+    } else {
+        let leader = names.of(leader);
+        format!("{leader} leads with {price}. To raise: covey auction bid {number} {min_bid}")
+    };
+    let span = span_text(lot);
+    Some(format!(
+        "Someone else wants {target} {span}: an auction decides in {remaining}.\n{standing}"
+    ))
+}
+
+/// Returns the number that `text` is, or the user's reservations of the target that it names.
+async fn select(client: &Client, text: &str) -> CliResult<Vec<u64>> {
+    if let Ok(number) = text.parse() {
+        return Ok(vec![number]);
+    }
+
+    let me = client.request(&GetStatus {}).await?.node;
+    let computer = member(client, text).await.ok().map(ReservationTarget::Computer);
+    let views = client.request(&ListReservations { stale: false }).await?;
+    let numbers: Vec<u64> = views
+        .iter()
+        .filter(|view| view.holder == me && view.phase.is_current())
+        .filter(|it| it.terms.target.is_model(text) || computer.as_ref() == Some(&it.terms.target))
+        .map(|view| view.reservation)
+        .collect();
+
+    if numbers.is_empty() {
+        return Err(CliError::Failed(format!("you hold no reservation of {text}")));
+    }
+    Ok(numbers)
 }
 
 fn list(reservations: &[ReservationView], names: &NodeNameTable) -> String {
     if reservations.is_empty() {
-        return "No reservations yet. Offer one with `covey reservation offer`.".to_owned();
+        return "No reservations yet. Make one with `covey reserve NODE --for 3h`.".to_owned();
     }
-    let credits = |amount: Option<Credits>| amount.map_or_else(String::new, |sum| sum.to_string());
     let row = |view: &ReservationView| {
         vec![
             view.reservation.to_string(),
-            match &view.terms.target {
-                ReservationTarget::Computer(node) => names.of(*node),
-                ReservationTarget::Model(model) => format!("model {model}"),
-            },
-            format_time(view.terms.start),
-            write_span(view.terms.length()),
-            view.phase.as_str().to_owned(),
-            view.holder.as_ref().map_or_else(String::new, |holder| account(holder, names)),
-            credits(view.price),
-            credits(view.refund),
+            target_name(&view.terms.target, names),
+            format_local_time(view.terms.start),
+            format_local_time(view.terms.end),
+            if view.contests.is_empty() { view.phase.as_str() } else { "contested" }.to_owned(),
+            names.of(view.holder),
+            view.price.map_or_else(|| "free".to_owned(), |price| price.to_string()),
+            view.refund.map_or_else(String::new, |refund| refund.to_string()),
         ]
     };
-    let titles = ["RESERVATION", "OF", "START", "LENGTH", "STATE", "HOLDER", "PRICE", "REFUND"];
+    let titles = ["RESERVATION", "OF", "START", "END", "STATE", "HOLDER", "PRICE", "REFUND"];
     table(&titles, &reservations.iter().map(row).collect::<Vec<_>>())
 }

@@ -45,14 +45,13 @@ pub(super) fn list(auctions: &[AuctionView], names: &NodeNameTable) -> String {
 }
 
 pub(super) fn auction(view: &AuctionView, names: &NodeNameTable) -> String {
+    let terms = view
+        .reservation
+        .as_ref()
+        .map_or_else(|| format!("by {}", account(&view.seller, names)), crate::reserved::span_text);
     let mut parts = vec![format!(
-        "Auction {} ({}) of {} by {} is {}.\n{}",
-        view.auction,
-        view.kind,
-        view.lot,
-        account(&view.seller, names),
-        view.phase,
-        view.rule,
+        "Auction {} ({}) of {} {terms} is {}.\n{}",
+        view.auction, view.kind, view.lot, view.phase, view.rule,
     )];
     if let Some(remaining_ms) = view.remaining_ms {
         parts.push(format!("Next phase in {}.", format_span(Some(remaining_ms))));
@@ -237,7 +236,7 @@ pub(super) fn allowances(allowances: &[AllowanceView], names: &NodeNameTable) ->
             account(&view.account, names),
             view.amount.to_string(),
             write_span(Duration::from_millis(view.interval_ms)),
-            format_span(Some(view.next_in_ms)),
+            view.next_in_ms.map_or_else(|| "first bid".to_owned(), |ms| format_span(Some(ms))),
             view.limit.to_string(),
         ]
     };

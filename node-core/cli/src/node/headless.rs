@@ -24,7 +24,7 @@ pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) ->
     let data = options.data_dir.clone();
     let address = options.control;
     let handle = covey_node::start(options).await?;
-    let control = Control::new(handle.clone());
+    let control = Control::new(handle.clone()).with_demo(env::current_exe().ok());
     let result = HttpEndpoint::open_in(control.clone(), address, &data).await;
     let (endpoint, control_file) = match result {
         Ok(endpoint_and_file) => endpoint_and_file,
@@ -119,7 +119,7 @@ fn join_key(args: &NodeArgs) -> CliResult<Option<InviteLink>> {
 
 /// Waits for Ctrl-C, SIGTERM or [`RESTART_SIGNAL`].
 #[cfg(unix)]
-async fn termination_signal() -> &'static str {
+pub(crate) async fn termination_signal() -> &'static str {
     use tokio::signal::unix::{SignalKind, signal};
 
     let signals = [SignalKind::terminate(), SignalKind::user_defined1()].map(signal);
@@ -135,7 +135,7 @@ async fn termination_signal() -> &'static str {
 
 /// Waits for Ctrl-C, Ctrl-Break, or the end of the console.
 #[cfg(windows)]
-async fn termination_signal() -> &'static str {
+pub(crate) async fn termination_signal() -> &'static str {
     use tokio::signal::windows::{ctrl_break, ctrl_close};
 
     let (Ok(mut interruption), Ok(mut close)) = (ctrl_break(), ctrl_close()) else {

@@ -87,7 +87,8 @@ fn remedy_is_a_valid_command_line_and_a_known_command() {
         Remedy::view_recovery(),
         Remedy::change_roles(),
         Remedy::view_network(),
-        Remedy::view_alerts(),
+        Remedy::view_load(),
+        Remedy::check_notifications(),
         Remedy::view_model_copies(),
         Remedy::view_logs(&name),
         Remedy::view_placement(&name),
@@ -96,6 +97,7 @@ fn remedy_is_a_valid_command_line_and_a_known_command() {
         Remedy::view_snapshots(&name),
         Remedy::accept_loss(&name, "attic", Some("studio"), None),
         Remedy::view_runs(&name),
+        Remedy::bid(7, 4),
         Remedy::run_schedule(&name),
         Remedy::cancel_run(7),
     ] {

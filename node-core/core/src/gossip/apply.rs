@@ -92,7 +92,6 @@ impl GossipState {
                     | NodeRecord::Views(_)
                     | NodeRecord::Migration(_)
                     | NodeRecord::Data(_)
-                    | NodeRecord::Breaches(_)
                     | NodeRecord::Later(_)
                     | NodeRecord::StartFailure(_)
                     | NodeRecord::Unmet(_)

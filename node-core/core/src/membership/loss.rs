@@ -99,6 +99,12 @@ impl Membership {
         Some(now.at.since(self.peers.get(&node)?.absence?.silent_since))
     }
 
+    /// Returns `true` if this node has been with a majority ever since it lost the absent `node`.
+    pub(crate) fn has_kept_majority(&self, node: NodeId) -> bool {
+        let absence = self.peers.get(&node).and_then(|peer| peer.absence);
+        absence.is_some_and(|it| it.stayed * 2 > it.up_before && self.keeps_majority(it))
+    }
+
     /// Returns `true` if the machine of an absent member refuses connections: its node does not run.
     #[must_use]
     pub fn is_refusing(&self, now: Now, node: NodeId) -> bool {

@@ -6,6 +6,7 @@ use std::{
 };
 
 use covey_types::{
+    alert::AlertRule,
     certificate::{Certificate, Link, Revocation, Revocations, Role, VerifiedLinks},
     hlc::Stamp,
     ids::{ClusterId, NodeId},
@@ -235,13 +236,20 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         | SharedKey::Scheduling(_)
         | SharedKey::Namespace(_)
         | SharedKey::Cleanup(_)
-        | SharedKey::AlertSilence(..)
+        | SharedKey::Dismissal(..)
         | SharedKey::Secret(_)
         | SharedKey::SecretReaders(..)
         | SharedKey::WrappedKey(..)
         | SharedKey::Freeze
         | SharedKey::Discarded(_)
         | SharedKey::Rebalance => Role::Operator,
+        // Every member reports the problems of its own computer.
+        SharedKey::Alert(rule, subject)
+            if subject.node() == Some(node) && *rule != AlertRule::NodeLost =>
+        {
+            Role::Observer
+        }
+        SharedKey::ProblemReceipt(..) | SharedKey::QuestionReceipts(_) => Role::Worker,
         // Workers write these keys in normal operation. The host of an agent amends its intent at
         // its end and in a planned move, and stewards write assignments and alerts.
         SharedKey::Amendment(_) | SharedKey::Assignment(_) | SharedKey::Alert(..) => Role::Worker,

@@ -142,6 +142,7 @@ fn gossip_with_snapshots(name: &Name, out: &mut Outbox) -> GossipState {
         needs_data_folder: false,
         lease: covey_types::agent::StackLease::Unlimited,
         last_exit: None,
+        last_exit_at: None,
     };
     let record = NodeRecord::Agent(Arc::new(status));
     gossip.write_record(NOW, NodeRecordKey::Agent(name.clone()), Some(record), out);

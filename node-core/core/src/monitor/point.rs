@@ -1,57 +1,86 @@
-//! Summary of a time span: minimum, mean, maximum and last value.
+//! Summary of one metric over a time span.
 
 use serde::{Deserialize, Serialize};
 
-/// Summary of the values of a time span.
+/// Summary of the values of a time span, one value per measured second.
+///
+/// Points merge in any order and grouping to the same result, so no figure depends on the step.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(from = "PackedPoint", into = "PackedPoint")]
 pub struct Point {
-    /// Minimum.
     pub min: f32,
-    /// Mean of all values, with equal weights.
-    pub mean: f32,
-    /// Maximum.
     pub max: f32,
-    pub last: f32,
+    /// Sum of the values. For a rate, this is the number of events or bytes.
+    pub sum: f64,
+    /// Number of measured seconds.
+    pub seconds: u32,
+    /// Seconds from the start of the span to the first occurrence of `max`.
+    pub peak_after_s: u32,
+}
+
+/// Serialised point. Most series are constant most of the time, and then need only one value.
+#[derive(Serialize, Deserialize)]
+struct PackedPoint {
+    seconds: u32,
+    peak_after_s: u32,
+    /// Maximum; `None` for zero.
+    max: Option<f32>,
+    /// Minimum and sum; `None` if all values equal the maximum.
+    spread: Option<(f32, f64)>,
 }
 
 impl Point {
-    /// Returns the summary of a single value.
+    /// Returns the summary of a single value at the start of a span.
     #[must_use]
     pub fn of(value: f32) -> Self {
-        Self { min: value, mean: value, max: value, last: value }
+        Self { min: value, max: value, sum: value.into(), seconds: 1, peak_after_s: 0 }
     }
 
-    /// Combines consecutive points with equal weights; `None` without points.
+    /// Returns this point as part of a span that starts `seconds` earlier.
     #[must_use]
-    pub fn combine(points: impl IntoIterator<Item = Self>) -> Option<Self> {
-        Self::combine_weighted(points.into_iter().map(|point| (point, 1)))
+    pub fn after(self, seconds: u64) -> Self {
+        let seconds = u32::try_from(seconds).unwrap_or(u32::MAX);
+        Self { peak_after_s: self.peak_after_s.saturating_add(seconds), ..self }
     }
 
-    /// Combines consecutive points, each with its positive weight; `None` without points.
+    /// Merges the points of different seconds of the same span.
     #[must_use]
-    pub fn combine_weighted(points: impl IntoIterator<Item = (Self, u32)>) -> Option<Self> {
-        let mut points = points.into_iter();
-        let (mut combined, first_weight) = points.next()?;
-        let mut total_weight = f64::from(first_weight);
-        let mut sum = f64::from(combined.mean) * total_weight;
-        for (point, weight) in points {
-            combined.min = combined.min.min(point.min);
-            combined.max = combined.max.max(point.max);
-            combined.last = point.last;
-            sum += f64::from(point.mean) * f64::from(weight);
-            total_weight += f64::from(weight);
+    pub fn merge(self, other: Self) -> Self {
+        let order = self.max.total_cmp(&other.max).then(other.peak_after_s.cmp(&self.peak_after_s));
+        let higher = if order.is_ge() { self } else { other };
+        Self {
+            min: self.min.min(other.min),
+            sum: self.sum + other.sum,
+            seconds: self.seconds.saturating_add(other.seconds),
+            ..higher
         }
-        combined.mean = narrow(sum / total_weight);
-        Some(combined)
+    }
+
+    /// Returns the mean of the measured seconds.
+    #[must_use]
+    pub fn mean(self) -> f32 {
+        narrow(self.sum / f64::from(self.seconds.max(1)))
     }
 }
 
-/// Rounds to the stored precision of seven digits.
+impl From<Point> for PackedPoint {
+    fn from(Point { min, max, sum, seconds, peak_after_s }: Point) -> Self {
+        let spread = (min.to_bits() != max.to_bits()).then_some((min, sum));
+        Self { seconds, peak_after_s, max: (max.to_bits() != 0).then_some(max), spread }
+    }
+}
+
+impl From<PackedPoint> for Point {
+    fn from(PackedPoint { seconds, peak_after_s, max, spread }: PackedPoint) -> Self {
+        let max = max.unwrap_or(0.0);
+        let (min, sum) = spread.unwrap_or((max, f64::from(max) * f64::from(seconds)));
+        Self { min, max, sum, seconds, peak_after_s }
+    }
+}
+
+/// Rounds to the precision of samples: seven digits.
 #[must_use]
-#[expect(
-    clippy::cast_possible_truncation,
-    reason = "samples are stored with seven significant digits"
-)]
-pub(super) fn narrow(value: f64) -> f32 {
+#[expect(clippy::cast_possible_truncation, reason = "samples have seven significant digits")]
+pub fn narrow(value: f64) -> f32 {
     value as f32
 }

@@ -1,52 +1,38 @@
-//! Series of one node: the last fifteen minutes by the second, and a summary of each minute.
+//! Series of one node: the last fifteen minutes by the second, and a record of each slice.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
-
-use covey_state::settings::{MetricRule, MetricRules};
-use covey_types::alert::{AlertRule, Subject};
-use serde::{Deserialize, Serialize};
-
-use super::{
-    Histogram, Metric, MetricKind, NodeMinute, Point, SubjectMinute,
-    minute::{merged, quantile},
+use std::{
+    collections::{BTreeMap, VecDeque},
+    ops::Range,
 };
 
-/// Measurements of a subject in one second.
+use covey_state::settings::{MetricRule, MetricRules};
+use covey_types::{
+    NodeId,
+    alert::{AlertRule, Subject},
+};
+
+use super::{
+    Histogram, Metric, MetricKind, MetricRecord, MetricSource, MetricUnit, Point, SourceSummary,
+};
+
+/// Measurements of a source in one second.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Sample {
-    pub subject: Subject,
-    /// Measured values; failed measurements are omitted.
+    pub source: MetricSource,
+    /// Measured values; failed measurements are omitted. The value of a [rate](Metric::is_rate) is
+    /// the count since the previous sample, so that an early or late sample changes no total.
     pub values: Vec<(Metric, f32)>,
     /// Response times since the last sample, in nanoseconds.
     pub latency: Option<Histogram>,
 }
 
-/// Query for series.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct SeriesQuery {
-    /// First second, since the Unix epoch.
-    pub from: u64,
-    /// Length of a point in seconds; a query for minutes starts at a full minute.
-    pub step: u32,
-    /// Number of points.
-    pub count: u32,
-    pub metrics: Vec<Metric>,
-    /// `true` to add every custom metric that the subject reported itself.
-    pub own: bool,
-}
-
-/// Result of a query for one subject: a point per metric and step, `None` without measurements.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct SubjectSeries {
-    pub subject: Subject,
-    /// Series in the requested order, followed by additional ones of [`SeriesQuery::own`].
-    pub series: Vec<(Metric, Vec<Option<Point>>)>,
-}
-
 /// Series of a node in memory.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub struct Recorder {
-    series: BTreeMap<Subject, RecordedSeries>,
+    cpus: u16,
+    series: BTreeMap<MetricSource, RecordedSeries>,
+    /// First recorded second.
+    first: u64,
     /// Last recorded second.
     last: Option<u64>,
 }
@@ -54,7 +40,7 @@ pub struct Recorder {
 #[derive(Clone, Debug, Default)]
 struct RecordedSeries {
     values: BTreeMap<Metric, LiveSeries>,
-    /// Response times by period of ten seconds, keyed by its first second.
+    /// Response times by slice, keyed by its first second.
     latency: VecDeque<(u64, Histogram)>,
 }
 
@@ -69,204 +55,183 @@ struct LiveSeries {
 impl Recorder {
     /// Number of seconds retained: fifteen minutes.
     pub const LIVE_SECONDS: u64 = 900;
-    /// Largest backward step of the clock that the recorder waits out. After a larger one, all
-    /// series restart.
-    const MAX_PAUSE_SECONDS: u64 = 30;
-    /// Length of the period of one latency histogram, in seconds.
-    pub const LATENCY_SECONDS: u64 = 10;
+    /// Length of a slice, the shortest span that is stored, in seconds.
+    pub const SLICE_SECONDS: u64 = 10;
+    /// Longest pause between two samples over which counts are spread, in seconds. A longer pause
+    /// is a sleep or a step of the clock.
+    pub const MAX_PAUSE_SECONDS: u64 = 30;
+    /// Seconds over which the latest rate of events is averaged, since most seconds have none.
+    const RATE_SECONDS: u64 = 5;
+    /// Seconds of response times in the latest value of a percentile.
+    const PERCENTILE_SECONDS: u64 = 60;
 
-    /// Records the measurements of a second, and returns the summary of a completed minute.
-    ///
-    /// A second may not follow the last, if two measurements fall into it or the clock was set back.
-    /// Its values are then skipped. Its response times count for the last second, since no later
-    /// sample repeats them.
-    pub fn record(&mut self, second: u64, samples: Vec<Sample>) -> Option<NodeMinute> {
-        if let Some(last) = self.last.filter(|last| second <= *last) {
-            // The clock was set back too far to wait for it, so the series restart.
-            if last - second > Self::MAX_PAUSE_SECONDS {
-                *self = Self::default();
-            } else {
-                for Sample { subject, latency, .. } in samples {
-                    if let Some(latency) = latency {
-                        self.series.entry(subject).or_default().record_latency(last, &latency);
-                    }
-                }
-                return None;
-            }
-        }
-        let previous_second =
-            self.last.replace(second).filter(|last| minute_of(*last) < minute_of(second));
-        let completed_minute = previous_second.map(|last| self.summarise_minute(minute_of(last)));
-        for sample in samples {
-            let series = self.series.entry(sample.subject).or_default();
-            for (metric, value) in sample.values {
-                series.values.entry(metric).or_default().push(second, value);
-            }
-            if let Some(latency) = sample.latency {
-                series.record_latency(second, &latency);
-            }
-        }
-        let oldest = second.saturating_sub(Self::LIVE_SECONDS - 1);
-        self.series.retain(|_, series| series.drop_before(oldest));
-        completed_minute
+    /// Creates the recorder of a machine with `cpus` logical CPUs.
+    #[must_use]
+    pub fn new(cpus: u16) -> Self {
+        Self { cpus, series: BTreeMap::new(), first: 0, last: None }
     }
 
-    /// Iterates over the subjects with series.
-    pub fn subjects(&self) -> impl Iterator<Item = &Subject> {
+    /// Records the measurements of a second, and returns the records of the completed slices.
+    ///
+    /// A second that is measured twice keeps its first values, and the counts of both samples. If
+    /// the clock was set back, the series restart.
+    pub fn record(&mut self, second: u64, samples: Vec<Sample>) -> Vec<MetricRecord> {
+        let mut completed = Vec::new();
+        if self.last.is_some_and(|last| second < last) {
+            completed.extend(self.finish());
+        }
+        if self.last.is_none() {
+            self.first = second;
+        }
+
+        let previous = self.last.unwrap_or(second);
+        let is_continuous = second - previous <= Self::MAX_PAUSE_SECONDS;
+        if !is_continuous {
+            completed.extend(self.open_slice(|_| true));
+        }
+        self.last = Some(second);
+
+        let counted_from = if is_continuous { second.min(previous + 1) } else { second };
+        let slice = self.slice_of(second).start;
+        for sample in samples {
+            let series = self.series.entry(sample.source).or_default();
+            for (metric, value) in sample.values {
+                let live = series.values.entry(metric).or_default();
+                if metric.is_rate() {
+                    live.spread(counted_from..second + 1, value);
+                } else {
+                    live.push(second, value);
+                }
+            }
+            if let Some(latency) = sample.latency {
+                series.record_latency(slice, &latency);
+            }
+        }
+
+        let mut earlier = self.slice_of(previous);
+        while is_continuous && earlier.end <= second {
+            completed.push(self.summarise(earlier.clone(), |_| true));
+            earlier = self.slice_of(earlier.end);
+        }
+
+        let oldest = self.oldest();
+        self.series.retain(|_, series| series.drop_before(oldest));
+        completed
+    }
+
+    /// Records a mean for each of the last `seconds`, as far as they are in the open slice.
+    pub fn record_mean(&mut self, source: MetricSource, metric: Metric, mean: f32, seconds: u64) {
+        let Some(last) = self.last else { return };
+        let from = self.slice_of(last).start.max((last + 1).saturating_sub(seconds));
+
+        let live = self.series.entry(source).or_default().values.entry(metric).or_default();
+        (from..=last).for_each(|second| live.push(second, mean));
+    }
+
+    /// Empties the recorder, and returns the record of the open slice.
+    pub fn finish(&mut self) -> Option<MetricRecord> {
+        std::mem::replace(self, Self::new(self.cpus)).open_slice(|_| true)
+    }
+
+    /// Returns the seconds that are in memory, which start with a slice; `None` without samples.
+    #[must_use]
+    pub fn span(&self) -> Option<Range<u64>> {
+        Some(self.oldest()..self.last? + 1)
+    }
+
+    /// Iterates over the sources with series.
+    pub fn sources(&self) -> impl Iterator<Item = &MetricSource> {
         self.series.keys()
     }
 
-    /// Iterates over the metrics of a subject that have series, except for quantiles.
-    pub fn metrics(&self, subject: &Subject) -> impl Iterator<Item = Metric> {
-        self.series.get(subject).into_iter().flat_map(|series| series.values.keys().copied())
+    /// Iterates over the metrics of a source that have series, except for quantiles.
+    pub fn metrics(&self, source: &MetricSource) -> impl Iterator<Item = Metric> {
+        self.series.get(source).into_iter().flat_map(|series| series.values.keys().copied())
     }
 
-    /// Returns the last recorded second, since the Unix epoch.
-    #[must_use]
-    pub fn last(&self) -> Option<u64> {
-        self.last
-    }
-
-    /// Returns the value of a metric in the last recorded second, if measured.
-    #[must_use]
-    pub fn latest(&self, subject: &Subject, metric: Metric) -> Option<f32> {
-        self.series.get(subject)?.values.get(&metric)?.value_at(self.last?)
-    }
-
-    /// Returns the current value for each user-defined rule and each subject that the rule covers.
+    /// Returns the present value of a metric; `None` unless the last second measured it.
     /// Percentiles are those of the last minute.
     #[must_use]
-    pub fn readings(&self, rules: &MetricRules) -> Vec<(AlertRule, Subject, Option<f32>)> {
-        let readings_of_rule = |rule: &MetricRule| {
-            let name = AlertRule::Own(rule.name);
-            let metric = rule.metric()?;
-            let subjects = self.subjects().filter(|subject| rule.covers(subject));
-            let reading =
-                |subject: &Subject| (name, subject.clone(), self.reading(subject, metric));
-            Some(subjects.map(reading).collect::<Vec<_>>())
-        };
-        rules.iter().filter_map(readings_of_rule).flatten().collect()
-    }
-
-    fn reading(&self, subject: &Subject, metric: Metric) -> Option<f32> {
-        let MetricKind::Quantile(parts) = metric.kind() else {
-            return self.latest(subject, metric);
-        };
-        let until = self.last? + 1;
-        let from = until.saturating_sub(SubjectMinute::SECONDS);
-        let latency = self.series.get(subject)?.latency(from, until)?;
-        quantile(&latency, parts).map(|point| point.last)
-    }
-
-    /// Reads from the last fifteen minutes.
-    #[must_use]
-    pub fn read(&self, subject: &Subject, query: &SeriesQuery) -> Option<SubjectSeries> {
-        let recorded_series = self.series.get(subject)?;
-        let intervals = || spans(query);
-        let metrics = query.selected_metrics(recorded_series.values.keys().copied()).into_iter();
-        let series = metrics.map(|metric| {
-            let point = |(from, to): (u64, u64)| match metric.kind() {
-                MetricKind::Value => recorded_series.values.get(&metric)?.point(from, to),
-                MetricKind::Quantile(parts) => quantile(&recorded_series.latency(from, to)?, parts),
-            };
-            (metric, intervals().map(point).collect())
-        });
-        Some(SubjectSeries { subject: subject.clone(), series: series.collect() })
-    }
-
-    /// Summarises the minute that is not complete yet; `None` before the first sample.
-    #[must_use]
-    pub fn current_minute(&self) -> Option<NodeMinute> {
-        Some(self.summarise_minute(minute_of(self.last?)))
-    }
-
-    /// Summarises each subject over the seconds `from..to`, counted from the Unix epoch.
-    #[must_use]
-    pub fn summarise(&self, from: u64, to: u64) -> Vec<SubjectMinute> {
-        let subjects = self.series.iter().filter_map(|(subject, series)| {
-            let points = series.values.iter();
-            let points = points.filter_map(|(metric, live)| Some((*metric, live.point(from, to)?)));
-            let points: Vec<_> = points.collect();
-            let latency = series.latency(from, to);
-            let seconds = series.values.values().map(|live| live.measured(from, to).count()).max();
-            let seconds = u32::try_from(seconds.unwrap_or(0)).unwrap_or(u32::MAX);
-            (!points.is_empty() || latency.is_some())
-                .then(|| SubjectMinute::new(subject.clone(), points, latency).with_seconds(seconds))
-        });
-        subjects.collect()
-    }
-
-    /// Summarises the minute `at`, counted from the Unix epoch.
-    fn summarise_minute(&self, at: u64) -> NodeMinute {
-        let from = at * SubjectMinute::SECONDS;
-        NodeMinute { at, subjects: self.summarise(from, from + SubjectMinute::SECONDS) }
-    }
-}
-
-impl SeriesQuery {
-    /// Reads from stored summaries, which are in order. A summary counts for the step in which it
-    /// begins.
-    #[must_use]
-    pub fn from_minutes(&self, subject: &Subject, minutes: &[NodeMinute]) -> Option<SubjectSeries> {
-        let summaries = minutes.iter().filter_map(|minute| {
-            let summary = minute.subjects.iter().find(|summary| summary.subject == *subject)?;
-            Some((minute.at * SubjectMinute::SECONDS, summary))
-        });
-        let summaries: Vec<(u64, &SubjectMinute)> = summaries.collect();
-        if summaries.is_empty() {
-            return None;
+    pub fn latest(&self, source: &MetricSource, metric: Metric) -> Option<f32> {
+        let series = self.series.get(source)?;
+        let last = self.last?;
+        let recent = |seconds: u64| (last + 1).saturating_sub(seconds)..last + 1;
+        if metric.kind() != MetricKind::Value {
+            let summary = series.summarise(&recent(Self::PERCENTILE_SECONDS));
+            return summary.point(metric).map(Point::mean);
         }
-        let metrics = self
-            .selected_metrics(summaries.iter().flat_map(|(_, summary)| summary.metrics()))
-            .into_iter();
-        let series = metrics.map(|metric| {
-            let point = |(from, to): (u64, u64)| {
-                let first = summaries.partition_point(|(at, _)| *at < from);
-                let in_span = summaries.iter().skip(first).take_while(|(at, _)| *at < to);
-                match metric.kind() {
-                    MetricKind::Value => Point::combine_weighted(
-                        in_span.filter_map(|(_, summary)| summary.weighted_point(metric)),
-                    ),
-                    MetricKind::Quantile(parts) => quantile(
-                        &merged(in_span.filter_map(|(_, summary)| summary.latency.as_ref()))?,
-                        parts,
-                    ),
-                }
-            };
-            (metric, spans(self).map(point).collect())
-        });
-        Some(SubjectSeries { subject: subject.clone(), series: series.collect() })
+
+        let live = series.values.get(&metric)?;
+        let value = live.value_at(last)?;
+        if metric.unit() == MetricUnit::PerSecond {
+            return live.point(&recent(Self::RATE_SECONDS)).map(Point::mean);
+        }
+        Some(value)
     }
 
-    /// Returns the metrics to read: the requested ones, followed by the custom ones among
-    /// `available` if `custom_metrics` is set.
-    fn selected_metrics(&self, available: impl Iterator<Item = Metric>) -> Vec<Metric> {
-        let is_added = |metric: &Metric| {
-            self.own && matches!(metric, Metric::Own(_)) && !self.metrics.contains(metric)
-        };
-        let custom_metrics: BTreeSet<Metric> = available.filter(is_added).collect();
-        self.metrics.iter().copied().chain(custom_metrics).collect()
-    }
-
-    /// Returns the end of the query, exclusive.
+    /// Returns the present value for each user-defined rule and each subject that the rule covers
+    /// on the node `me`.
     #[must_use]
-    pub fn until(&self) -> u64 {
-        self.from.saturating_add(u64::from(self.step) * u64::from(self.count))
+    pub fn readings(
+        &self,
+        me: NodeId,
+        rules: &MetricRules,
+    ) -> Vec<(AlertRule, Subject, Option<f32>)> {
+        let reading = |rule: &MetricRule, source: &MetricSource| {
+            let subject = source.subject(me).filter(|subject| rule.covers(subject))?;
+            Some((AlertRule::Own(rule.name), subject, self.latest(source, rule.metric()?)))
+        };
+        let pairs = rules.iter().flat_map(|rule| self.sources().map(move |source| (rule, source)));
+        pairs.filter_map(|(rule, source)| reading(rule, source)).collect()
+    }
+
+    /// Summarises the slice that is not complete yet; `None` before the first sample.
+    #[must_use]
+    pub fn open_slice(&self, is_selected: impl Fn(&MetricSource) -> bool) -> Option<MetricRecord> {
+        Some(self.summarise(self.slice_of(self.last?), is_selected))
+    }
+
+    /// Summarises the selected sources over a span of seconds since the Unix epoch.
+    #[must_use]
+    pub fn summarise(
+        &self,
+        span: Range<u64>,
+        is_selected: impl Fn(&MetricSource) -> bool,
+    ) -> MetricRecord {
+        let selected = self.series.iter().filter(|(source, _)| is_selected(source));
+        let summaries = selected.map(|(source, series)| (source.clone(), series.summarise(&span)));
+        let sources = summaries.filter(|(_, summary)| !summary.is_empty()).collect();
+        MetricRecord { at: span.start, cpus: self.cpus, sources }
+    }
+
+    /// Returns the slice of a second. The first slice starts with the first sample.
+    fn slice_of(&self, second: u64) -> Range<u64> {
+        let start = second - second % Self::SLICE_SECONDS;
+        start.max(self.first)..start + Self::SLICE_SECONDS
+    }
+
+    fn oldest(&self) -> u64 {
+        self.slice_of(self.last.unwrap_or(0).saturating_sub(Self::LIVE_SECONDS)).start
     }
 }
 
 impl RecordedSeries {
-    fn record_latency(&mut self, second: u64, latency: &Histogram) {
-        let period = second - second % Recorder::LATENCY_SECONDS;
+    fn record_latency(&mut self, slice: u64, latency: &Histogram) {
         match self.latency.back_mut() {
-            Some((period_start, histogram)) if *period_start == period => histogram.merge(latency),
-            Some(_) | None => self.latency.push_back((period, latency.clone())),
+            Some((start, histogram)) if *start == slice => histogram.merge(latency),
+            Some(_) | None => self.latency.push_back((slice, latency.clone())),
         }
     }
 
-    fn latency(&self, from: u64, to: u64) -> Option<Histogram> {
-        let periods = self.latency.iter().filter(|(at, _)| (from..to).contains(at));
-        merged(periods.map(|(_, histogram)| histogram))
+    fn summarise(&self, span: &Range<u64>) -> SourceSummary {
+        let mut latency = Histogram::default();
+        for (_, histogram) in self.latency.iter().filter(|(at, _)| span.contains(at)) {
+            latency.merge(histogram);
+        }
+
+        let points =
+            self.values.iter().filter_map(|(metric, live)| Some((*metric, live.point(span)?)));
+        SourceSummary { points: points.collect(), latency }
     }
 
     /// Drops data before `oldest`; returns `false` if no data is left.
@@ -297,6 +262,20 @@ impl LiveSeries {
         self.values.push_back(value);
     }
 
+    /// Adds a count to the seconds of `span` in even, whole parts.
+    fn spread(&mut self, span: Range<u64>, mut count: f32) {
+        for second in span.clone() {
+            let seconds_left = u16::try_from(span.end - second).unwrap_or(u16::MAX);
+            let part = (count / f32::from(seconds_left)).floor();
+            count -= part;
+
+            self.push(second, 0.0);
+            if let Some(value) = self.values.back_mut() {
+                *value += part;
+            }
+        }
+    }
+
     /// Drops the values before `oldest`; returns `false` if none is left.
     fn drop_before(&mut self, oldest: u64) -> bool {
         while self.first < oldest && self.values.pop_front().is_some() {
@@ -310,27 +289,9 @@ impl LiveSeries {
         self.values.get(index).copied().filter(|value| !value.is_nan())
     }
 
-    /// Iterates over the measured values of the seconds `from..to`.
-    fn measured(&self, from: u64, to: u64) -> impl Iterator<Item = f32> {
+    fn point(&self, span: &Range<u64>) -> Option<Point> {
         let end = self.first + self.values.len() as u64;
-        (from.max(self.first)..to.min(end)).filter_map(move |second| self.value_at(second))
+        let point_at = |second| Some(Point::of(self.value_at(second)?).after(second - span.start));
+        (span.start.max(self.first)..span.end.min(end)).filter_map(point_at).reduce(Point::merge)
     }
-
-    fn point(&self, from: u64, to: u64) -> Option<Point> {
-        Point::combine(self.measured(from, to).map(Point::of))
-    }
-}
-
-/// Returns the first second and the exclusive end of each point of a query.
-fn spans(query: &SeriesQuery) -> impl Iterator<Item = (u64, u64)> {
-    let from = query.from;
-    let step = u64::from(query.step.max(1));
-    (0..u64::from(query.count)).map(move |index| {
-        let begin = from.saturating_add(index * step);
-        (begin, begin.saturating_add(step))
-    })
-}
-
-fn minute_of(second: u64) -> u64 {
-    second / SubjectMinute::SECONDS
 }

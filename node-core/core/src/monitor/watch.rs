@@ -54,13 +54,6 @@ impl AlertThresholds {
         })
     }
 
-    /// Returns the thresholds of problems, whose value is 1 while they are open.
-    pub(crate) fn of_problems(values: &Values) -> Self {
-        let raise_after = values.alert_after;
-        let clear_after = values.alert_clear_after;
-        Self { raise: 1.0, raise_after, clear: 1.0, clear_after, inverted: false }
-    }
-
     /// Returns the thresholds of a user-defined rule. The rule is breached only strictly beyond its
     /// limit, so the thresholds are moved up to the next float.
     fn from_metric_rule(rule: &MetricRule, values: &Values) -> Self {
@@ -86,8 +79,6 @@ pub struct Watch {
 }
 
 impl Watch {
-    /// Watch that starts in the raised state.
-    pub(crate) const RAISED: Self = Self { raised: true, since: None, evaluated_at: None };
     /// Maximum time between two evaluations; after a longer pause, such as sleep of the machine,
     /// the duration restarts.
     const MAX_EVALUATION_GAP: Duration = Duration::from_secs(10);

@@ -54,7 +54,7 @@ impl Command {
             | Self::DismissDataFailure { .. }
             | Self::Cordon { .. }
             | Self::Drain { .. }
-            | Self::Alert { .. }
+            | Self::Problem { .. }
             | Self::SetSecret { .. }
             | Self::ShareSecret { .. }
             | Self::RemoveSecret { .. }
@@ -313,8 +313,8 @@ impl Node {
                 self.run_supervision(actor, request, without_supervision(Migration::rebalance))?;
             }
             Command::Freeze { on } => self.run_supervision(actor, on, Migration::freeze)?,
-            Command::Alert { rule, subject, command } => {
-                self.on_alert(actor, rule, subject, &command)?;
+            Command::Problem { key, command } => {
+                self.on_problem_command(actor, &key, command)?;
             }
             Command::Rename { name } => self.rename(now, &name)?,
             Command::SetLabels { labels } => self.set_labels(now, labels)?,

@@ -4,7 +4,6 @@ use std::{collections::BTreeMap, time::Duration};
 
 use covey_types::{
     agent::{AgentSpec, DataSetId, ProgramPolicy, Replacement, SnapshotId, image::ServiceImages},
-    alert::{AlertRule, Subject},
     audience::Audience,
     certificate::Role,
     event::{AppEvent, EventClass, EventKind},
@@ -16,8 +15,8 @@ use covey_types::{
 use crate::{
     crdt::CrdtCommand,
     migration::{HandOverReason, Rebalance},
-    monitor::AlertCommand,
     node::ModelKeyCommand,
+    problems::{ProblemCommand, ProblemKey},
     records::{InviteKey, TlsAuthority},
     registry::NameCommand,
     supervision::DetachReason,
@@ -168,8 +167,8 @@ pub enum Command {
         /// Number of proposals that the generation starts with.
         revision: u64,
     },
-    /// Applies a command to the alerts of a rule and a subject.
-    Alert { rule: AlertRule, subject: Subject, command: AlertCommand },
+    /// Applies a command to the problems of a rule and a subject.
+    Problem { key: ProblemKey, command: ProblemCommand },
     /// Records actions of this node's user as events, such as changes of the settings.
     NoteSettings { events: Vec<EventKind> },
     /// Records events of circuit breakers and other call guards on this node, within a limit per

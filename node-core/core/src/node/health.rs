@@ -103,7 +103,7 @@ impl Node {
         }
         if node != self.me && self.membership.state(node) == PeerState::Suspect {
             let has_spare = self.supervision.has_spare(&desired.name);
-            let note = if has_spare { "a spare answers" } else { "does not answer" };
+            let note = if has_spare { "served by a standby" } else { "does not answer" };
             return noted(AgentHealth::Waiting, note);
         }
         if status.phase != AgentPhase::Starting && self.lacks_engine(desired.spec, node) {

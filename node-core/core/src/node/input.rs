@@ -20,10 +20,9 @@ use covey_types::{
 
 use crate::{
     message::{DiscoveredNode, LobbyAnswer, LobbyFailure, LobbyRequest, Message, Publication},
-    monitor::AlertNotice,
     node::Command,
     outbox::DialFailure,
-    problems::ProblemView,
+    problems::{DeliveryOutcome, ProblemView},
     records::{Breach, ImageFinding},
 };
 
@@ -161,8 +160,8 @@ pub enum Input {
     /// Exceeded thresholds of this machine and its agents; reported after every sample, even if
     /// empty.
     Measured(Vec<Breach>),
-    /// Notifications about an alert were sent, or abandoned.
-    AlertNotified(AlertNotice),
+    /// An attempt to deliver a notification has ended.
+    Notified(Box<DeliveryOutcome>),
     /// All problems that the shell detects and the state machine cannot see; reported on change.
     Problems(Vec<ProblemView>),
     /// All trees of the content store that the disk has damaged; reported once a second.

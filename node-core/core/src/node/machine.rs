@@ -29,7 +29,6 @@ use crate::{
     membership::{Membership, Roster},
     message::{GossipDelta, Message, Publication, SyncMessage},
     migration::Migration,
-    monitor::AlertMonitor,
     node::{
         Command, Input, Machine,
         graceful_leave::GracefulLeave,
@@ -38,8 +37,8 @@ use crate::{
     },
     outbox::{CommandError, CommandOutcome, Effect, HostReport, Outbox},
     pairing::Pairing,
-    problems::{ProblemView, ProblemWatch},
-    records::{Profile, Whereabouts},
+    problems::{Deliveries, ProblemView, ProblemWatch},
+    records::{Breach, Profile, Whereabouts},
     registry::Registry,
     secrets::Secrets,
     supervision::{Supervision, summary_of},
@@ -112,7 +111,9 @@ pub struct Node {
     pub(super) data: DataService,
     pub(super) migration: Migration,
     pub(super) crdt: CrdtState,
-    pub(super) monitor: AlertMonitor,
+    /// Values of this node and its agents that are beyond their thresholds.
+    pub(super) breaches: Vec<Breach>,
+    pub(super) deliveries: Deliveries,
     /// Problems that the shell detects and reports to this state machine.
     pub(super) shell_problems: Vec<ProblemView>,
     pub(super) problem_watch: ProblemWatch,
@@ -256,7 +257,7 @@ impl Node {
             Input::Sampled(load) => self.on_sample(load),
             Input::Sensors(sensors) => self.sensors = sensors,
             Input::Measured(breaches) => self.on_measured(now, breaches),
-            Input::AlertNotified(notice) => self.on_alert_notified(&notice),
+            Input::Notified(outcome) => self.on_notified(*outcome),
             Input::Problems(problems) => self.shell_problems = problems,
             Input::DamagedContent(damaged) => self.data.on_damage(&damaged),
             Input::Disk(disk) => self.on_disk(disk),

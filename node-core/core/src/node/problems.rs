@@ -2,22 +2,22 @@
 
 mod addresses;
 mod agents;
+mod alerts;
 mod data;
+mod dismissals;
+mod endings;
+mod notifications;
 mod originals;
+mod outages;
 mod places;
+mod thresholds;
 
 use covey_state::cluster_state::Voters;
-use covey_types::{
-    alert::{AlertRule, Subject},
-    node_summary::DiskState,
-    uplink::Witness,
-};
+use covey_types::{alert::Subject, node_summary::DiskState, uplink::Witness};
 
 use crate::{
-    monitor::AlertView,
     node::{Node, NodeState, NodeView},
     problems::{ProblemKind, ProblemSeverity, ProblemView, Remedy},
-    supervision::desired_state,
 };
 
 impl Node {
@@ -29,18 +29,29 @@ impl Node {
 
     /// Returns the open problems and notices, given the views of the members.
     pub(super) fn problems_with(&self, nodes: &[NodeView]) -> Vec<ProblemView> {
-        let mut problems = self.shell_problems.clone();
-        // Reports the write error until the shell, a moment later, reports the fault of the disk
-        // with its path.
-        if let Some(reason) = self.read_only.as_ref().filter(|_| self.disk == DiskState::Healthy) {
-            let text = format!("This computer cannot write to its disk: {reason}");
-            let problem = ProblemView::new(ProblemKind::DiskFailing, Subject::Node(self.me), text);
-            problems.push(problem.remedy(Remedy::view_node(self.me, "this computer")));
+        let mut problems = self.detected_problems(nodes);
+        for problem in &mut problems {
+            problem.dismissed = self.is_dismissed(problem);
+            if problem.dismissed {
+                problem.severity = ProblemSeverity::Notice;
+            }
+
+            let alert = problem.key().and_then(|key| key.active_alert(&self.gossip));
+            let alerted = problem.alerted.or(alert.map(|alert| alert.raised));
+            problem.alerted = alerted.filter(|_| !problem.is_notice());
         }
+
+        problems.sort_by_key(|problem| (problem.dismissed, problem.severity, problem.kind));
+        problems
+    }
+
+    /// Returns the problems regardless of dismissals, the most severe first.
+    fn detected_problems(&self, nodes: &[NodeView]) -> Vec<ProblemView> {
+        let mut problems = self.local_problems();
+        problems.extend(self.shell_problems.iter().filter(|it| is_from_raft(it)).cloned());
         problems.extend(self.quorum_problem(nodes));
         problems.extend(self.member_problems(nodes));
         problems.extend(self.succession_problems(nodes));
-        problems.extend(self.network_problem());
         problems.extend(self.agent_problems());
         problems.extend(self.update_problems());
         problems.extend(self.replacement_problems());
@@ -52,9 +63,30 @@ impl Node {
         problems.extend(nodes.iter().filter_map(|node| self.space_problem(node)));
         self.add_image_problems(&mut problems);
         self.add_engine_problems(&mut problems, nodes);
-        self.add_alerts(&mut problems, nodes);
+
+        self.add_consequences(&mut problems, nodes);
+        self.add_threshold_problems(&mut problems);
+        self.add_reported_problems(&mut problems, nodes);
         problems.sort_by_key(|problem| (problem.severity, problem.kind));
         problems
+    }
+
+    /// Returns the faults that only this node sees.
+    fn local_problems(&self) -> Vec<ProblemView> {
+        let mut problems = self.shell_problems.clone();
+        problems.retain(|problem| !is_from_raft(problem));
+        problems.extend(self.network_problem());
+        problems.extend(self.delivery_problem());
+
+        // Reports the write error until the shell, a moment later, reports the fault of the disk
+        // with its path.
+        if let Some(reason) = self.read_only.as_ref().filter(|_| self.disk == DiskState::Healthy) {
+            let text = format!("This computer cannot write to its disk: {reason}");
+            let problem = ProblemView::new(ProblemKind::DiskFailing, Subject::Node(self.me), text);
+            problems.push(problem.remedy(Remedy::view_node(self.me, "this computer")));
+        }
+
+        problems.into_iter().map(|problem| problem.on_computer(&self.profile.name)).collect()
     }
 
     fn quorum_problem(&self, nodes: &[NodeView]) -> Option<ProblemView> {
@@ -103,17 +135,14 @@ impl Node {
             problems.push(ProblemView { alerted: Some(since), ..problem });
         } else {
             problems.extend(down_nodes.map(|node| {
-                let fate = self.fate_of_agents(node.id, nodes);
-                let detail = format!(
-                    "{fate} Check the power and network of {}, or start Covey there.",
-                    node.name
-                );
+                let detail =
+                    format!("Check the power and network of {}, or start Covey there.", node.name);
                 member_problem(
                     ProblemKind::NodeDown,
                     node,
                     format!("No connection to {}", node.name),
                 )
-                .detail(detail.trim_start())
+                .detail(detail)
                 .since(node.since)
             }));
         }
@@ -132,39 +161,13 @@ impl Node {
         }
         problems
     }
+}
 
-    /// Adds the active alerts about thresholds that no problem covers, and marks the problems that
-    /// are due for a notification.
-    fn add_alerts(&self, problems: &mut Vec<ProblemView>, nodes: &[NodeView]) {
-        for alert in self.alerts(self.now.wall).iter().filter(|alert| alert.cleared.is_none()) {
-            if !problems.iter().any(|problem| problem.is_reported_by(alert)) {
-                problems.extend(self.threshold_problem(alert, nodes));
-            }
-            for problem in problems.iter_mut().filter(|problem| problem.is_reported_by(alert)) {
-                let is_due = alert.muted.is_none() && !problem.is_notice();
-                problem.alerted = is_due.then_some(alert.raised);
-            }
-        }
-    }
-
-    /// Returns the problem for an alert about a threshold.
-    ///
-    /// Alerts without a measured value yield `None`. They were raised for a problem, and may still
-    /// be active when that problem has ended.
-    fn threshold_problem(&self, alert: &AlertView, nodes: &[NodeView]) -> Option<ProblemView> {
-        if alert.value.is_none() || alert.rule == AlertRule::NoQuorum {
-            return None;
-        }
-        let name = match &alert.subject {
-            Subject::Node(id) => nodes.iter().find(|node| node.id == *id)?.name.as_str(),
-            Subject::Agent(name) => {
-                desired_state(&self.gossip, name).filter(|desired| desired.intent.run)?;
-                name.as_str()
-            }
-            Subject::Schedule(_) | Subject::Cluster(_) => return None,
-        };
-        Some(ProblemView::from_threshold_alert(alert, name))
-    }
+/// Returns `true` for a problem that the shell of every node derives from the Raft group.
+fn is_from_raft(problem: &ProblemView) -> bool {
+    matches!(problem.subject, Subject::Schedule(_))
+        || matches!(problem.kind, ProblemKind::NoQuorum | ProblemKind::NoLeader)
+        || problem.kind == ProblemKind::ReservationContested
 }
 
 fn member_problem(kind: ProblemKind, node: &NodeView, text: String) -> ProblemView {

@@ -404,6 +404,7 @@ impl Node {
             last_exit: status
                 .and_then(|status| status.last_exit.clone())
                 .or(failure.map(|(_, exit)| exit)),
+            last_exit_at: status.and_then(|status| status.last_exit_at).or(failed_at),
             replica_of: (spec.name != *name).then(|| spec.name.clone()),
             waiting: waiting_reasons.iter().map(|reason| inputs.sentence(reason)).collect(),
             data: spec

@@ -20,7 +20,6 @@ impl Node {
         if self.events.retention() != retention {
             self.events.on_retention(now, retention);
         }
-        self.monitor.set_lost_after(values.alert_node_lost);
         let is_renamed = self.settings.cluster_name != values.cluster_name;
         self.settings = values;
         if is_renamed {

@@ -30,7 +30,6 @@ use ed25519_dalek::SigningKey;
 use crate::{
     event_store::Retention,
     message::SeqRange,
-    monitor::AlertState,
     node::{Command, Input, Machine, Node, Restore, StoredState},
     outbox::{CommandError, CommandOutcome, Effect, Entrance, StoreRecord},
     pairing::PairingSettings,
@@ -238,20 +237,20 @@ fn non_member_may_run_no_command() {
 #[test]
 fn lost_majority_is_the_first_problem_and_an_alert_until_it_is_back() {
     let mut node = TestNode::start();
-    node.measure();
+    node.measure_for_seconds(1);
     assert_eq!((node.node.status().problems, node.alerts()), (vec![], vec![]), "nothing is known");
 
     node.input(Input::Voters(Voters { have: 0, need: 1 }));
-    node.measure();
+    node.measure_for_seconds(40);
 
     assert_eq!(node.node.problems()[0].kind, ProblemKind::NoQuorum);
-    assert_eq!(node.alerts(), [(AlertRule::NoQuorum, AlertState::Active)]);
+    assert_eq!(node.alerts(), [AlertRule::NoQuorum]);
 
     node.input(Input::Voters(Voters { have: 1, need: 1 }));
-    node.measure();
+    node.measure_for_seconds(40);
 
     assert_eq!(node.node.status().problems, []);
-    assert_eq!(node.alerts(), [(AlertRule::NoQuorum, AlertState::Cleared)]);
+    assert_eq!(node.alerts(), []);
 }
 
 /// Node whose disk and host perform their effects when the test steps them.
@@ -435,17 +434,18 @@ impl TestNode {
         });
     }
 
-    /// Reports two measurements, because a breach that the first one publishes becomes an alert at
-    /// the second.
-    fn measure(&mut self) {
-        for _ in 0..2 {
-            self.input(Input::Measured(Vec::new()));
+    /// Lets time pass, with the same breaches in every second.
+    fn measure_for_seconds(&mut self, seconds: u32) {
+        for _ in 0..seconds {
+            self.run_for_ms(1_000);
+            self.input(Input::Measured(self.node.breaches.clone()));
         }
     }
 
-    fn alerts(&self) -> Vec<(AlertRule, AlertState)> {
-        let alerts = self.node.alerts(now(self.at_ms).wall);
-        alerts.iter().map(|alert| (alert.rule, alert.state)).collect()
+    /// Returns the rules of the active alerts.
+    fn alerts(&self) -> Vec<AlertRule> {
+        let alerts = crate::problems::alerts(&self.node.gossip);
+        alerts.filter(|(_, alert)| alert.is_active()).map(|(key, _)| key.rule).collect()
     }
 
     fn phase(&self, name: &str) -> Option<AgentPhase> {

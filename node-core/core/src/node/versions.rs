@@ -173,7 +173,8 @@ impl Node {
             let detail =
                 format!("The previous version is in effect again{secrets}. The new one: {reason}");
             let subject = Subject::Agent(instance.clone());
-            let problem = ProblemView::new(ProblemKind::UpdateFailed, subject, text);
+            let problem = ProblemView::new(ProblemKind::UpdateFailed, subject, text)
+                .since(update.failure()?.of.wall);
             Some(problem.detail(detail).remedy(Remedy::view_versions(&instance)))
         };
         self.specs()

@@ -303,6 +303,10 @@ pub struct AgentView {
     /// Restarts since the last start by a user.
     pub restarts: u32,
     pub last_exit: Option<AgentExit>,
+    /// Time of the last exit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional, as = "Option<u32>")]
+    pub last_exit_at: Option<Wall>,
     pub replica_of: Option<Name>,
     /// Reasons why the agent does not run although it should, as sentences.
     pub waiting: Vec<String>,

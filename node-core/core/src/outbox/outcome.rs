@@ -73,9 +73,9 @@ pub enum CommandError {
         /// Maximum number of names.
         capacity: usize,
     },
-    /// Unknown or inactive alert.
-    #[error("there is no such alert")]
-    NoAlert,
+    /// The problem is not open.
+    #[error("there is no such problem")]
+    NoProblem,
     /// No planned moves in a state that permits the command.
     #[error("there is no rebalancing in that state")]
     NoPlan,

@@ -76,6 +76,13 @@ impl Remedy {
         Self::button(label, line, RemedyAction::Open { place: format!("#/{place}") })
     }
 
+    /// Opens an auction, in which `min_bid` is the lowest next bid.
+    #[must_use]
+    pub fn bid(auction: u64, min_bid: u64) -> Self {
+        let line = format!("auction bid {auction} {min_bid}");
+        Self::open("Bid", &line, &format!("auctions/{auction}"))
+    }
+
     /// Shows a member.
     #[must_use]
     pub fn view_node(node: NodeId, name: &str) -> Self {
@@ -153,10 +160,16 @@ impl Remedy {
         Self::open("View copies", "model copies", "models")
     }
 
-    /// Shows the alerts.
+    /// Shows the load of the computers.
     #[must_use]
-    pub fn view_alerts() -> Self {
-        Self::open("View alert", "alert", "load?tab=alerts")
+    pub fn view_load() -> Self {
+        Self::open("View load", "metric load", "load")
+    }
+
+    /// Leads to the receivers of notifications, and their test.
+    #[must_use]
+    pub fn check_notifications() -> Self {
+        Self::open("Check notifications", "problem test", "settings?tab=notifications")
     }
 
     /// Shows the log of an agent.

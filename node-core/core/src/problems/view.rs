@@ -1,14 +1,14 @@
 //! Entry of the list of problems.
 
 use covey_types::{
-    alert::{AlertRule, ProblemKind, ProblemSeverity, Severity, Subject},
+    alert::{AlertRule, ProblemKind, ProblemSeverity, Subject},
+    ids::{Name, NodeId},
     time::Wall,
 };
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::Remedy;
-use crate::monitor::{AlertState, AlertView};
+use super::{ProblemKey, Remedy, key::short_hash};
 
 /// State that needs the attention of a person, or a quiet notice.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -24,11 +24,18 @@ pub struct ProblemView {
     pub since: Option<Wall>,
     /// Remedies, the first step first.
     pub remedies: Vec<Remedy>,
-    /// Rule of the alert that reports the problem; `None` for a kind without alerts.
+    /// Rule that identifies the problem together with its subject; `None` if the problem cannot be
+    /// dismissed.
     pub rule: Option<AlertRule>,
-    /// Time since which a notification is due; `None` before that, for a notice, and while the
-    /// alert is muted.
+    /// Time since which a notification is due; `None` before that, and for a notice.
     pub alerted: Option<Wall>,
+    /// `true` if a user has dismissed the problem, which makes it a notice.
+    pub dismissed: bool,
+    /// Agents that a lost computer ran, or that wait for it.
+    pub affects: Vec<Name>,
+    /// Member whose absence causes the problem.
+    #[serde(skip)]
+    pub waits_for: Option<NodeId>,
 }
 
 impl ProblemView {
@@ -45,25 +52,10 @@ impl ProblemView {
             remedies: Vec::new(),
             rule: kind.rule(),
             alerted: None,
+            dismissed: false,
+            affects: Vec::new(),
+            waits_for: None,
         }
-    }
-
-    /// Creates the problem of an active alert about a threshold; `name` is the name of its subject.
-    /// The problem of an acknowledged or muted alert is a notice.
-    pub(crate) fn from_threshold_alert(alert: &AlertView, name: &str) -> Self {
-        let severity = match alert.severity {
-            _ if alert.state == AlertState::Acknowledged || alert.muted.is_some() => {
-                ProblemSeverity::Notice
-            }
-            Severity::Critical => ProblemSeverity::Critical,
-            Severity::Warning => ProblemSeverity::Warning,
-        };
-        let amount = alert.value.map(|value| format!(": {}", alert.rule.with_unit(value)));
-        let text = format!("{} on {name}{}", rule_title(alert.rule), amount.unwrap_or_default());
-        let problem = Self::new(ProblemKind::Threshold, alert.subject.clone(), text);
-        Self { severity, rule: Some(alert.rule), ..problem }
-            .since(alert.raised)
-            .remedy(Remedy::view_alerts())
     }
 
     /// Sets the consequence and the advice.
@@ -97,10 +89,35 @@ impl ProblemView {
         self.severity == ProblemSeverity::Notice
     }
 
-    /// Returns `true` if `alert` reports this problem.
+    /// Returns the identity of the problem; `None` for a kind without a rule.
     #[must_use]
-    pub fn is_reported_by(&self, alert: &AlertView) -> bool {
-        self.rule == Some(alert.rule) && self.subject == alert.subject
+    pub fn key(&self) -> Option<ProblemKey> {
+        Some(ProblemKey { rule: self.rule?, subject: self.subject.clone() })
+    }
+
+    /// Returns a hash that differs for a problem of the same key that a user has not seen yet, such
+    /// as the next failed update.
+    pub(crate) fn fingerprint(&self) -> u64 {
+        use ProblemKind::{DataConflict, OperationFailed, SecretExposed, UpdateFailed};
+
+        let is_incident =
+            matches!(self.kind, DataConflict | OperationFailed | SecretExposed | UpdateFailed);
+        let text = if is_incident || self.is_notice() { self.text.as_str() } else { "" };
+        let since = self.since.filter(|_| is_incident).map_or(0, |since| since.0);
+        short_hash(&format!("{} {since} {text}", self.is_notice()))
+    }
+
+    /// Names the computer that has worded the problem, so that the sentence is true on every screen.
+    pub(crate) fn on_computer(mut self, name: &str) -> Self {
+        for text in [&mut self.text, &mut self.detail] {
+            *text = text.replace("this computer", name).replace("This computer", name);
+        }
+
+        if self.subject.node().is_some() && !self.text.contains(name) {
+            let end_of_fault = self.text.find(": ").unwrap_or(self.text.len());
+            self.text.insert_str(end_of_fault, &format!(" on {name}"));
+        }
+        self
     }
 }
 
@@ -118,12 +135,7 @@ pub fn rule_title(rule: AlertRule) -> String {
         AlertRule::Mailbox => "Messages pile up",
         AlertRule::ClockSkew => "Clock out of sync",
         AlertRule::Own(name) => name.as_str(),
-        AlertRule::Problem(ProblemKind::NoLeader) => "Computers cannot agree",
-        AlertRule::Problem(ProblemKind::AgentUnplaced) => "Agent cannot start",
-        AlertRule::Problem(kind) => {
-            let (initial, rest) = kind.name().split_at(1);
-            return format!("{}{}", initial.to_uppercase(), rest.replace('_', " "));
-        }
+        AlertRule::Problem(kind) => kind.name(),
     };
     title.to_owned()
 }

@@ -1,105 +1,92 @@
-//! Lasting problems as breaches, from which stewards raise alerts.
+//! Times for which this node has seen problems open, or ended.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     time::Duration,
 };
 
-use covey_state::{cluster_state::Voters, settings::Values};
-use covey_types::{
-    alert::{AlertRule, Subject},
-    ids::ClusterId,
-    time::{Instant, Now, Wall},
-};
+use covey_types::time::{Instant, Now};
 
-use super::ProblemView;
-use crate::{
-    monitor::{AlertThresholds, AlertView, Watch},
-    records::Breach,
-};
+use super::ProblemKey;
 
-/// Hysteresis of problems: a breach begins once a problem has been open for `alerts.after`, and ends
-/// once the problem has been gone for `alerts.clear_after`.
+/// Uninterrupted observation of the list of problems. A restart, a sleep or a loss of the network
+/// starts a new one.
 #[derive(Debug, Default)]
-pub struct ProblemWatch {
-    /// Watches by rule and subject, each with the start of its breach.
-    watches: BTreeMap<(AlertRule, Subject), (Watch, Option<Wall>)>,
-    /// Time of the latest evaluation.
-    evaluated_at: Option<Instant>,
-    /// Start of the time without a reachable majority of the voters.
-    quorum_lost_since: Option<Wall>,
+pub(crate) struct ProblemWatch {
+    started: Instant,
+    evaluated: Option<Now>,
+    steward_since: Option<Instant>,
+    open_since: BTreeMap<ProblemKey, Instant>,
+    ended_since: BTreeMap<ProblemKey, Instant>,
+    /// Problems that were open during this observation. Bounded by the rules and subjects.
+    seen: BTreeSet<ProblemKey>,
 }
 
 impl ProblemWatch {
     /// Interval between evaluations, each of which visits every agent. It is a tenth of the default
     /// of `alerts.after`.
     const EVALUATION_INTERVAL: Duration = Duration::from_secs(3);
+    /// Longest pause between evaluations that counts as overload and not as sleep.
+    const MAX_GAP: Duration = Duration::from_secs(20);
+    /// Time for which a new steward sends nothing. The last attempt of its predecessor may take ten
+    /// seconds, and the receipt has to arrive.
+    const HAND_OVER_TIME: Duration = Duration::from_secs(12);
 
     /// Returns `true` if the next evaluation is due.
-    #[must_use]
-    pub fn is_due(&self, now: Instant) -> bool {
-        self.evaluated_at.is_none_or(|last| now.since(last) >= Self::EVALUATION_INTERVAL)
+    pub(crate) fn is_due(&self, now: Instant) -> bool {
+        self.evaluated.is_none_or(|last| now.since(last.at) >= Self::EVALUATION_INTERVAL)
     }
 
-    /// Evaluates the open problems. The first evaluation adopts the active alerts, so that the restart
-    /// of a node neither ends nor repeats a notification.
-    pub fn evaluate(
+    /// Records the open problems, and those with an active alert that appear to have ended.
+    pub(crate) fn observe<'a>(
         &mut self,
         now: Now,
-        problems: &[ProblemView],
-        alerts: &[AlertView],
-        values: &Values,
+        is_steward: bool,
+        open: impl Iterator<Item = &'a ProblemKey>,
+        ended: impl Iterator<Item = &'a ProblemKey>,
     ) {
-        let open_problems: BTreeSet<(AlertRule, Subject)> = problems
-            .iter()
-            .filter(|problem| !problem.is_notice())
-            .filter_map(|problem| Some((problem.kind.rule()?, problem.subject.clone())))
-            .filter(|(rule, _)| is_watched(*rule, values))
-            .collect();
-        if self.evaluated_at.replace(now.at).is_none() {
-            for alert in alerts.iter().filter(|alert| alert.cleared.is_none()) {
-                let key = (alert.rule, alert.subject.clone());
-                if open_problems.contains(&key) || matches!(alert.rule, AlertRule::Problem(_)) {
-                    self.watches.insert(key, (Watch::RAISED, Some(alert.raised)));
-                }
-            }
+        if !self.is_current(now) {
+            *self = Self { started: now.at, ..Self::default() };
         }
-        for key in &open_problems {
-            self.watches.entry(key.clone()).or_default();
-        }
-        let thresholds = AlertThresholds::of_problems(values);
-        self.watches.retain(|key, (watch, since)| {
-            let is_open = open_problems.contains(key);
-            let is_raised = watch.judge(now.at, is_open.then_some(1.0), &thresholds);
-            *since = is_raised.then(|| since.unwrap_or(now.wall));
-            is_raised || is_open
-        });
+        self.evaluated = Some(now);
+        self.steward_since = is_steward.then(|| self.steward_since.unwrap_or(now.at));
+
+        let with_start = |starts: &BTreeMap<ProblemKey, Instant>, key: &ProblemKey| {
+            (key.clone(), starts.get(key).copied().unwrap_or(now.at))
+        };
+        self.open_since = open.map(|key| with_start(&self.open_since, key)).collect();
+        self.ended_since = ended.map(|key| with_start(&self.ended_since, key)).collect();
+        self.seen.extend(self.open_since.keys().cloned());
     }
 
-    /// Returns the breach of a lost majority, which begins and ends without delay.
-    pub fn quorum(&mut self, now: Now, voters: Voters, cluster: ClusterId) -> Option<Breach> {
-        self.quorum_lost_since =
-            voters.is_lost().then(|| self.quorum_lost_since.unwrap_or(now.wall));
-        let rule = AlertRule::NoQuorum;
-        let subject = Subject::Cluster(cluster);
-        Some(Breach { rule, subject, since: self.quorum_lost_since?, value: voters.have.into() })
+    pub(crate) fn is_open_for(&self, key: &ProblemKey, span: Duration, now: Instant) -> bool {
+        self.open_since.get(key).is_some_and(|since| now.since(*since) >= span)
     }
 
-    /// Returns the breaches of lasting problems.
-    pub fn breaches(&self) -> impl Iterator<Item = Breach> {
-        self.watches.iter().filter_map(|((rule, subject), (_, since))| {
-            let rule = *rule;
-            let subject = subject.clone();
-            let value = Breach::UNMEASURED;
-            Some(Breach { rule, subject, since: (*since)?, value })
-        })
+    pub(crate) fn is_ended_for(&self, key: &ProblemKey, span: Duration, now: Instant) -> bool {
+        self.ended_since.get(key).is_some_and(|since| now.since(*since) >= span)
     }
-}
 
-/// Returns `true` if the alerts of `rule` are raised through this watch.
-///
-/// That excludes rules that a setting switches off, and the rules for lost nodes and majorities,
-/// whose alerts have shorter delays.
-fn is_watched(rule: AlertRule, values: &Values) -> bool {
-    matches!(rule, AlertRule::Problem(_)) || AlertThresholds::of(rule, values).is_some()
+    /// Returns `true` if the absence of a problem is evidence: this observation has found the
+    /// problem before, or has lasted for the `detection_time` that it takes to find it.
+    pub(crate) fn would_see(
+        &self,
+        key: &ProblemKey,
+        detection_time: Duration,
+        now: Instant,
+    ) -> bool {
+        self.seen.contains(key) || now.since(self.started) >= detection_time
+    }
+
+    /// Returns `true` if this node has been the steward for long enough to know all receipts.
+    pub(crate) fn may_send(&self, now: Now) -> bool {
+        self.is_current(now)
+            && self.steward_since.is_some_and(|since| now.at.since(since) >= Self::HAND_OVER_TIME)
+    }
+
+    /// Compares both clocks, because the monotonic one may stand still during a sleep.
+    fn is_current(&self, now: Now) -> bool {
+        let gap = |last: Now| now.at.since(last.at).max(now.wall.since(last.wall));
+        self.evaluated.is_some_and(|last| gap(last) <= Self::MAX_GAP)
+    }
 }

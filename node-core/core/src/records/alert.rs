@@ -1,16 +1,14 @@
-//! Alerts, and the breaches that lead to them.
+//! Shared values about problems: alerts, dismissals, and receipts of notifications.
 
 use covey_types::{
-    alert::{AlertRule, Severity, Subject},
+    alert::{AlertRule, ProblemKind, ProblemSeverity, Subject},
     ids::NodeId,
     time::Wall,
 };
 use serde::{Deserialize, Serialize};
-use ts_rs::TS;
 
-/// Measured value beyond its alert threshold, published in the node record while the condition
-/// lasts.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+/// Measured value beyond its threshold.
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Breach {
     pub rule: AlertRule,
     pub subject: Subject,
@@ -20,113 +18,75 @@ pub struct Breach {
     pub value: i64,
 }
 
-impl Breach {
-    /// Value of a breach that stems from a problem, and not from a measurement.
-    pub const UNMEASURED: i64 = i64::MIN;
-}
-
-/// Latest alert of a rule and a subject.
+/// Record of the latest lasting problem of a rule and a subject.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Alert {
-    /// Identifies the alert among those of the same rule and subject, regardless of the steward. It
-    /// is the start of the breach by the measuring node's clock, or the incarnation of the lost
-    /// node.
+    /// Counts the problems of the rule and the subject, so concurrent stewards write the same number.
     pub episode: u64,
-    pub severity: Severity,
-    /// Value in whole units of the rule; `None` for a rule without a value.
-    pub value: Option<i64>,
     pub raised: Wall,
-    /// Time of the clearance; `None` while active.
-    pub cleared: Option<Wall>,
-    /// Number of times raised, each within a day after the previous clearance.
-    pub times: u32,
-    /// Last change that notifications have reported.
-    pub notified: Option<AlertChange>,
+    /// Only node that sees the problem; `None` if every node derives it.
+    pub reporter: Option<NodeId>,
+    pub kind: ProblemKind,
+    pub severity: ProblemSeverity,
+    /// Sentence of the problem. A reporter keeps this field and the next two current.
+    pub text: String,
+    pub detail: String,
+    pub since: Option<Wall>,
+    pub state: AlertState,
 }
 
-/// Change that notifications report.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum AlertChange {
-    /// The alert was raised.
-    Raised,
-    /// The alert was cleared.
-    Cleared,
-}
-
-/// User settings for the alerts of a rule and a subject.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct AlertSilence {
-    pub muted: Option<Muted>,
-    pub acknowledged: Option<Acknowledged>,
-}
-
-/// Mute of notifications.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-#[ts(rename = "AlertMuted")]
-pub struct Muted {
-    pub by: NodeId,
-    /// End of the mute; `None`: until unmuted.
-    pub until: Option<Wall>,
-}
-
-/// Acknowledgement of an alert.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-#[ts(rename = "AlertAcknowledged")]
-pub struct Acknowledged {
-    pub by: NodeId,
-    /// Time of the acknowledgement.
-    pub at: Wall,
-    /// Acknowledged [`Alert::episode`]: later alerts are unacknowledged.
-    #[ts(skip)]
-    pub episode: u64,
+/// State of an [`Alert`].
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AlertState {
+    /// The problem is open.
+    Open,
+    /// The problem is not seen, but its end is not certain yet.
+    Pending,
+    /// The problem has ended in the way that `text` states.
+    Ended { at: Wall, text: String },
 }
 
 impl Alert {
-    /// Period within which alerts count as repeated. A person who checks once a day then sees all
-    /// repetitions.
-    const REPEATS_WITHIN_MS: u64 = 24 * 3_600_000;
-
-    /// Returns the number of times raised, including `episode`, which is raised at `now`.
-    pub(crate) fn times_with(&self, episode: u64, now: Wall) -> u32 {
-        let is_recent = |cleared: Wall| now.0.saturating_sub(cleared.0) < Self::REPEATS_WITHIN_MS;
-        if self.episode == episode {
-            self.times
-        } else if self.cleared.is_none_or(is_recent) {
-            self.times.saturating_add(1)
-        } else {
-            1
-        }
-    }
-
-    /// Returns the value of `notified` for an alert that is raised again: `Raised` if that was
-    /// already notified for the same `episode`, and `None` otherwise.
-    pub(crate) fn notified_of(&self, episode: u64) -> Option<AlertChange> {
-        let still_applies =
-            |change: &AlertChange| self.episode == episode && *change == AlertChange::Raised;
-        self.notified.filter(still_applies)
-    }
-
-    /// Returns the change that is not reported yet. The end of an alert is reported only after the
-    /// beginning.
-    pub(crate) fn unreported(&self) -> Option<AlertChange> {
-        match (self.is_active(), self.notified) {
-            (true, None) => Some(AlertChange::Raised),
-            (false, Some(AlertChange::Raised)) => Some(AlertChange::Cleared),
-            (_, _) => None,
-        }
-    }
-
-    /// Returns `true` if the alert is not cleared.
+    /// Returns `true` until the problem has ended.
     #[must_use]
     pub fn is_active(&self) -> bool {
-        self.cleared.is_none()
+        !matches!(self.state, AlertState::Ended { .. })
     }
 }
 
-impl AlertSilence {
-    /// Returns `true` if notifications are muted at `now`.
-    #[must_use]
-    pub fn is_muted(&self, now: Wall) -> bool {
-        self.muted.is_some_and(|muted| muted.until.is_none_or(|until| now < until))
-    }
+/// Decision of a user to see the problems of a rule and a subject no longer.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Dismissal {
+    /// Covers present and future problems. That of a notice does not cover graver ones.
+    Always { only_notices: bool },
+    /// Covers the problems that were open at the time.
+    Once {
+        /// Node that deletes the dismissal after the end of the problems.
+        by: NodeId,
+        /// [`Alert::episode`] of the problems; `None` for notices, which have no alert.
+        episode: Option<u64>,
+        /// Fingerprints of the problems.
+        fingerprints: Vec<u64>,
+    },
+}
+
+/// Hash of the address of a receiver of notifications, as the settings store it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct ReceiverId(pub u64);
+
+/// Latest message about a rule and a subject that a receiver has accepted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProblemReceipt {
+    /// [`Alert::episode`] of the message.
+    pub episode: u64,
+    /// `true` if the message was about the end of the problem.
+    pub is_ending: bool,
+}
+
+/// Question that a receiver has accepted.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct QuestionReceipt {
+    pub id: u64,
+    /// Time of the question, because ids start again after a forced recovery.
+    pub asked: Wall,
 }

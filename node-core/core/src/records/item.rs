@@ -19,10 +19,11 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 
 use crate::records::{
-    Alert, AlertSilence, Amendment, Breach, CounterEntry, DataRecord, Discarded, Freeze,
-    ImageReport, InviteId, InviteRecord, KeyUsageRecord, MemberViews, MigrationStatus,
-    ModelKeyRecord, RebalancePlan, ReplacementRecord, SealedSecret, SnapshotVersion, SpecVersion,
-    TlsAuthority, UpdateFailure, UpdateRecord, VariableEntry, WrappedKey, WriterId,
+    Alert, Amendment, CounterEntry, DataRecord, Discarded, Dismissal, Freeze, ImageReport,
+    InviteId, InviteRecord, KeyUsageRecord, MemberViews, MigrationStatus, ModelKeyRecord,
+    ProblemReceipt, QuestionReceipt, RebalancePlan, ReceiverId, ReplacementRecord, SealedSecret,
+    SnapshotVersion, SpecVersion, TlsAuthority, UpdateFailure, UpdateRecord, VariableEntry,
+    WrappedKey, WriterId,
 };
 
 /// Key of a node record.
@@ -46,8 +47,6 @@ pub enum NodeRecordKey {
     Views,
     /// New node of an agent that was handed off recently.
     Forwarding(Name),
-    /// Metrics of the node and its agents outside their alert thresholds.
-    Breaches,
     /// Failure to run the program of an agent.
     StartFailure(Name),
     /// Data of an agent on the node.
@@ -103,8 +102,6 @@ pub enum NodeRecord {
     Views(Arc<MemberViews>),
     /// New node of an agent that was handed off recently.
     Forwarding(ForwardingRecord),
-    /// Metrics of the node and its agents outside their alert thresholds.
-    Breaches(Arc<Vec<Breach>>),
     /// Failure to run the program of an agent.
     StartFailure(Arc<StartFailure>),
     /// Data of an agent on the node.
@@ -195,8 +192,8 @@ pub enum SharedKey {
     Variable(Name, WriterId),
     /// Last alert of a rule and a subject.
     Alert(AlertRule, Subject),
-    /// Mute and acknowledgement of the alerts of a rule and a subject.
-    AlertSilence(AlertRule, Subject),
+    /// Dismissal of the problems of a rule and a subject.
+    Dismissal(AlertRule, Subject),
     /// Name of a node. Members that start while that node is down learn its name from this value.
     NodeName(NodeId),
     /// Secret of agents.
@@ -249,6 +246,10 @@ pub enum SharedKey {
     Edit(Name, NodeId),
     /// Services of a stack that a person has stopped.
     StoppedServices(Name),
+    /// Latest message about a rule and a subject that a receiver has accepted.
+    ProblemReceipt(ReceiverId, AlertRule, Subject),
+    /// Open questions that a receiver has accepted.
+    QuestionReceipts(ReceiverId),
     /// Key that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -313,8 +314,8 @@ pub enum SharedValue {
     Variable(Arc<VariableEntry>),
     /// Last alert of a rule and a subject.
     Alert(Arc<Alert>),
-    /// Mute and acknowledgement of the alerts of a rule and a subject.
-    AlertSilence(Arc<AlertSilence>),
+    /// Dismissal of the problems of a rule and a subject.
+    Dismissal(Arc<Dismissal>),
     /// Name of a node.
     NodeName(String),
     /// Secret of agents.
@@ -367,6 +368,10 @@ pub enum SharedValue {
     Edit(Arc<Vec<Stamp>>),
     /// Services of a stack that a person has stopped.
     StoppedServices(Arc<StoppedServices>),
+    /// Latest message about a rule and a subject that a receiver has accepted.
+    ProblemReceipt(ProblemReceipt),
+    /// Open questions that a receiver has accepted.
+    QuestionReceipts(Arc<Vec<QuestionReceipt>>),
     /// Value that only a later protocol version understands. New variants go before this one.
     #[serde(skip)]
     Later(Arc<LaterValue<Self>>),
@@ -404,9 +409,7 @@ impl NodeRecordKey {
     #[must_use]
     pub fn kind(&self) -> RecordKind {
         match self {
-            Self::Summary | Self::Views | Self::Breaches | Self::Unmet | Self::Later(_) => {
-                RecordKind::Node
-            }
+            Self::Summary | Self::Views | Self::Unmet | Self::Later(_) => RecordKind::Node,
             // These keys share a shard so that they arrive in the order of publication: a node
             // announces that it leaves before it releases its agents.
             Self::Agent(_)

@@ -233,7 +233,6 @@ impl Registry {
         match key {
             NodeRecordKey::Summary
             | NodeRecordKey::Views
-            | NodeRecordKey::Breaches
             | NodeRecordKey::Later(_)
             | NodeRecordKey::StartFailure(_)
             | NodeRecordKey::Unmet

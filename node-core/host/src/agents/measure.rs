@@ -27,8 +27,8 @@ pub struct AgentMeasure {
     pub failed: u64,
     /// Unexpected exits of the agent on this node since the node started.
     pub crashes: u64,
-    /// CPU time of its processes, in milliseconds.
-    pub cpu_ms: Option<u64>,
+    /// CPU time of its processes, in microseconds per second.
+    pub cpu_us_per_s: Option<u64>,
     /// Resident memory of its processes, in KiB.
     pub memory_kib: Option<u64>,
     /// Latencies of responses since the last measurement; `None` if not requested or without
@@ -52,7 +52,7 @@ impl Host {
                 calls,
                 failed,
                 crashes: self.inner.exits.count(&instance.name),
-                cpu_ms: instance.meter.cpu_ms(),
+                cpu_us_per_s: instance.meter.cpu_us_per_s(),
                 memory_kib: instance.meter.memory_kib(),
                 latency: with_latency.then(|| instance.meter.take_latency()).flatten(),
             }

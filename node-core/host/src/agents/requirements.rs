@@ -9,6 +9,11 @@ pub async fn check_requirement(requirement: &Requirement) -> RequirementCheck {
     crate::runtime::preflight::check(requirement).await
 }
 
+/// Returns the folder of the engine's images, containers and volumes; `None` without an engine.
+pub async fn engine_folder() -> Option<String> {
+    crate::runtime::container::storage_folder().await
+}
+
 /// Describes files on this computer that a service would no longer find after an
 /// update from `old` to `new`, with the remedy; `None` if there is none.
 pub async fn abandoned_folder(old: &AgentSpec, new: &Project) -> Option<String> {

@@ -6,6 +6,10 @@ use std::{
     thread,
 };
 
+/// Flag of a new process that gets no console window.
+#[cfg(windows)]
+pub const CREATE_NO_WINDOW: u32 = 0x0800_0000;
+
 /// Program that opens an address in the default browser.
 const OPENER: &[&str] = if cfg!(target_os = "macos") {
     &["open"]

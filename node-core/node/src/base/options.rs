@@ -32,6 +32,9 @@ pub struct StartOptions {
     /// Program that supervises agent processes; default: [`covey_host::GuardProgram::installed`].
     #[serde(skip)]
     pub guard: Option<PathBuf>,
+    /// `true` for a node of the demo, which ignores the networks and model servers of its machine.
+    #[serde(skip)]
+    pub is_isolated: bool,
     /// Name of the node; default: the name at the previous start, initially the host name.
     #[serde(deserialize_with = "name")]
     pub name: Option<String>,
@@ -243,6 +246,7 @@ impl Default for StartOptions {
         Self {
             data_dir: PathBuf::new(),
             guard: None,
+            is_isolated: false,
             name: None,
             lobby_port: 0,
             fabric_port: 0,

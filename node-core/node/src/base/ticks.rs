@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use covey_core::Input;
-use covey_os::timer::Ticker;
-use tokio::sync::mpsc;
+use covey_os::{clock, timer::Ticker};
+use tokio::{sync::mpsc, time::sleep};
 
 /// Coalesced timer that ends with the node; a late tick delays the following ones.
 #[derive(Debug)]
@@ -27,4 +27,13 @@ impl Ticks {
             () = self.inputs.closed() => false,
         }
     }
+}
+
+/// Waits until the wall clock is next `offset_ms` past a full second, but at least 0.2 s: the
+/// shortest span over which CPU usage can be measured.
+pub(crate) async fn next_second(offset_ms: u64) {
+    const MIN_WAIT_MS: u64 = 200;
+
+    let earliest_ms = (clock::wall().0 + MIN_WAIT_MS) % 1_000;
+    sleep(Duration::from_millis(MIN_WAIT_MS + (offset_ms + 1_000 - earliest_ms) % 1_000)).await;
 }

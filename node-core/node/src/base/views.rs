@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use covey_core::{
-    monitor::AlertView,
     node::{AgentView, NodeView, StatusView},
     pairing::PairingView,
 };
@@ -24,8 +23,6 @@ pub struct Views {
     pub events: Vec<Arc<covey_types::event::EventRecord>>,
     /// Agent messages between this node and the others.
     pub traffic: Vec<TrafficView>,
-    /// The latest alert of each rule and subject in the cluster.
-    pub alerts: Vec<AlertView>,
 }
 
 /// Agent messages between this node and another node in the last second.

@@ -10,7 +10,7 @@ use covey_core::{
 use covey_raft::{AgentLeaseView, Freshness};
 use covey_types::{
     Name, NodeId,
-    agent::{AgentSpec, LogFilter, LogLine, LogPosition, PartitionClass},
+    agent::{AgentSpec, LogFilter, LogLine, LogPosition, PartitionClass, Placement},
     certificate::Role,
 };
 use serde::{Deserialize, Serialize};
@@ -20,7 +20,7 @@ use ts_rs::TS;
 use super::{
     ApiError, ApiResult, Control, ErrorCode,
     core::{up_to, wait_time},
-    market::close_account,
+    market::{check_unreserved, close_account},
     requests::requests_with,
     update::check_mounts,
 };
@@ -152,6 +152,7 @@ pub(super) async fn start(control: &Control, request: StartAgent) -> ApiResult<(
     let wait = wait_time("wait_for_quorum_ms", wait_ms, StartAgent::MAX_WAIT)?;
     let deadline = Instant::now() + wait;
 
+    check_unreserved(control, &spec.name, pin, &spec.placement).await?;
     if replace {
         check_mounts(control, &spec).await?;
     }
@@ -240,6 +241,7 @@ async fn await_last_snapshot(control: &Control, name: &Name, deadline: Instant) 
 
 pub(super) async fn relocate(control: &Control, request: MoveAgent) -> ApiResult<()> {
     if let Some(node) = request.to {
+        check_unreserved(control, &request.name, Some(node), &Placement::default()).await?;
         precondition::check(&control.node, Operation::Move(request.name.clone()), request.force)
             .await?;
         check_target(control, request.name.clone(), node).await?;

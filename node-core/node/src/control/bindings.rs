@@ -27,12 +27,11 @@ pub const FILE: &str = "ui/src/lib/ipc/bindings.ts";
 pub const GENERATE: &str = "cargo run --bin covey -- bindings > ui/src/lib/ipc/bindings.ts";
 
 /// Topics in TypeScript: name, parameters, row.
-const TOPICS: [(&str, &str, &str); 9] = [
+const TOPICS: [(&str, &str, &str); 8] = [
     ("status", "Nothing", "StatusView"),
     ("nodes", "Nothing", "NodeView"),
     ("agents", "Nothing", "AgentView"),
     ("pairing", "Nothing", "PairingView"),
-    ("alerts", "Nothing", "AlertRow"),
     ("events", "Nothing", "EventView"),
     ("logs", "{ name: string }", "LogLine"),
     ("names", "{ prefix?: string }", "ChangeView"),

@@ -25,6 +25,8 @@ pub(crate) struct Caller {
     /// Program whose access token the request carries; `None` for the user, and for a request on the
     /// standard output of an agent.
     pub(crate) program: Option<ProgramIdentity>,
+    /// Paired device from which the user sends the request.
+    pub(super) device: Option<Name>,
     pub(crate) primitives: ScopedPrimitives,
     pub(super) market: Market,
     pub(super) session_client: SessionClient,
@@ -43,6 +45,7 @@ impl Caller {
         Self {
             party: TradingParty::Owner,
             program: None,
+            device: None,
             primitives: node.scoped_primitives(),
             market: node.market(),
             session_client: node.session_client(),

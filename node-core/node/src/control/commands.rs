@@ -176,6 +176,9 @@ commands! {
     "agent.logs" agent::logs: AgentLogs => LogPage,
         Observer Read "Read an agent's log" "Read or search the log of an agent, wherever it ran."
         ["output", "stderr", "search"];
+    "agent.availability" availability::report: GetAvailability => AvailabilityReport,
+        Observer Read "Show uptime and outages" "Report how long agents were up in the last 30 \
+        days, and the cause of each outage." ["uptime", "availability", "downtime", "outage"];
     "agent.explain" agent::explain: ExplainAgent => PlacementView,
         Observer Read "Explain a placement" "Compare all computers as hosts of an agent, with \
         scores and exclusions." ["why", "candidates", "score", "waiting", "unplaced"];
@@ -321,6 +324,9 @@ commands! {
     "map.resume" map::resume: ResumeMap => (),
         Operator T0 "Resume a job" "Run the failed and cancelled jobs of a map again."
         ["batch", "map", "continue", "retry"];
+    "map.repeat" map::repeat: RepeatMap => MapStarted,
+        Operator T0 "Run a job again" "Run an ended job again, with the same command and files."
+        ["map", "rerun", "repeat"];
     "balancer.get" task::balancer: GetBalancer => BalancerView,
         Observer Read "Show the task balancer" "Show the task queues, their strategies, and the load \
         of each agent." ["load", "distribution", "agents", "in flight"];
@@ -433,6 +439,12 @@ commands! {
     "node.home" node::home: SetHome => (),
         Observer T1 "Mark this network as home" "Name the current network as a home of this \
         computer, or forget it." ["away", "trust", "router", "wifi"];
+    "demo.start" demo::start: StartDemo => DemoStarted,
+        Observer T0 "Try the demo" "Run a throwaway cluster of three computers on this one."
+        ["sample", "example", "tour", "tutorial"];
+    "demo.end" demo::end: EndDemo => (),
+        Observer T0 "End the demo" "Stop the computers of the demo, and delete their files."
+        ["quit", "close"];
     "token.replace" access::replace: ReplaceToken => TokenReplaced,
         Observer T1 "Replace the access token" "Sign out all other browsers and programs that \
         control this computer." ["rotate", "new", "password", "leak", "sign out"];
@@ -721,17 +733,14 @@ commands! {
     "auction.kinds" market::kinds: ListAuctionKinds => Vec<AuctionKindView>,
         Observer Read "List kinds of auctions" "List the kinds of auctions with their rules and \
         options." ["market", "rules", "options"] Caller => Agents;
-    "reservation.offer" market::offer_reservations: OfferReservations => ReservationsOffered,
-        Operator T0 "Offer time" "Auction time slots of a computer or a model."
-        ["reserve", "book", "gpu", "calendar", "share"];
+    "reservation.create" market::reserve: Reserve => Reserved,
+        Operator T0 "Reserve a computer" "Keep a computer or a model to yourself for a time."
+        ["book", "gpu", "calendar", "share"];
     "reservation.release" market::release_reservation: ReleaseReservation => (),
-        Worker T1 "Give up a reservation" "End a reservation of this computer's user, without a \
-        refund." ["free", "return", "calendar"];
-    "reservation.cancel" market::cancel_reservation: CancelReservation => (),
-        Operator T1 "Cancel a reservation" "End a reservation, and refund the rest of its time."
-        ["refund", "free", "calendar"];
+        Worker T1 "Give up a reservation" "End a reservation of this computer's user."
+        ["free", "return", "calendar"];
     "reservation.list" market::reservations: ListReservations => Vec<ReservationView>,
-        Observer Read "List reservations" "List offered, sold and recently ended reservations."
+        Observer Read "List reservations" "List present, future and recently ended reservations."
         ["calendar", "booked", "gpu"];
     "allowance.set" market::set_allowance: SetAllowance => (),
         Admin T1 "Set an allowance" "Issue credits to an account at regular intervals."
@@ -795,25 +804,17 @@ commands! {
     "metrics.token" access::metrics_token: GetMetricsToken => MetricsToken,
         Observer Read "Show the token for Prometheus" "Show a token that reads only the metrics of \
         the cluster." ["prometheus", "grafana", "scrape"];
-    "alert.list" alert::list: ListAlerts => Vec<AlertRow>,
-        Observer Read "Show alerts" "List active and recent alerts." ["alarm", "problem", "warning"];
-    "alert.rules" alert::rules: ListAlertRules => Vec<AlertRuleRow>,
-        Observer Read "Show alert rules" "List the alert rules with their thresholds."
-        ["threshold", "limit", "watch"];
-    "alert.history" alert::history: ListPastAlerts => Vec<AlertEpisode>,
-        Observer Read "Show past alerts" "List past alerts, latest first." ["log", "past"];
-    "alert.test" alert::test: TestAlertTargets => Vec<AlertTargetOutcome>,
+    "problem.dismiss" problem::dismiss: DismissProblem => (),
+        Operator T0 "Dismiss a problem" "Stop counting and notifying an open problem."
+        ["acknowledge", "alert", "mute", "silence"];
+    "problem.restore" problem::restore: RestoreProblem => (),
+        Operator T0 "Restore a problem" "Take back the dismissal of a problem." ["unmute"];
+    "problem.rules" problem::rules: ListAlertRules => Vec<AlertRuleRow>,
+        Observer Read "Show the limits for problems" "List the rules with their thresholds."
+        ["alert", "threshold", "watch"];
+    "problem.test" problem::test: TestAlertTargets => Vec<AlertTargetOutcome>,
         Operator T0 "Test the notifications" "Send a test to every address of the setting \
         alerts.notify, and list each outcome." ["webhook", "ntfy", "mail", "notify", "alarm"];
-    "alert.mute" alert::mute: MuteAlert => (),
-        Operator T0 "Mute an alert" "Mute the notifications of a rule for one subject."
-        ["silence", "quiet", "snooze"];
-    "alert.unmute" alert::unmute: UnmuteAlert => (),
-        Operator T0 "Unmute an alert" "Resume the notifications of a rule for one subject."
-        ["loud"];
-    "alert.acknowledge" alert::acknowledge: AcknowledgeAlert => (),
-        Operator T0 "Acknowledge an alert" "Acknowledge an alert; every member sees the \
-        acknowledgement." ["ack", "own"];
     "secret.set" secret::set: SetSecret => (),
         Operator T0 "Set a secret" "Set or change a value that agents get as an environment \
         variable." ["token", "password", "key", "credentials"];

@@ -12,7 +12,7 @@ use tokio::sync::watch;
 
 use super::{
     ApiError, ApiResult, ErrorCode, Subscription, Topic, access::CurrentToken, caller::Caller,
-    commands,
+    commands, demo::Demo,
 };
 use crate::{NodeHandle, Views, operations::backup::DataOperations};
 
@@ -23,6 +23,7 @@ pub struct Control {
     /// User of the node, or the program of [`Self::for_token`].
     pub(crate) caller: Caller,
     pub(super) data: DataOperations,
+    pub(super) demo: Demo,
     /// Token of the HTTP endpoint; `None` until that is open.
     pub(crate) token: Arc<Mutex<Option<Arc<CurrentToken>>>>,
     stop: Arc<watch::Sender<bool>>,
@@ -37,6 +38,7 @@ impl Control {
             node,
             caller,
             data: DataOperations::default(),
+            demo: Demo::default(),
             token: Arc::default(),
             stop: Arc::new(watch::Sender::new(false)),
         }

@@ -201,7 +201,7 @@ pub(super) async fn put(control: &Control, request: PutData) -> ApiResult<Snapsh
 
 pub(super) async fn restore(control: &Control, request: RestoreData) -> ApiResult<SnapshotView> {
     let RestoreData { name, snapshot, path } = request;
-    Ok(replace::restore(&control.node, &control.data, name, snapshot, path).await?)
+    Ok(Box::pin(replace::restore(&control.node, &control.data, name, snapshot, path)).await?)
 }
 
 pub(super) async fn start(control: &Control, request: StartWithData) -> ApiResult<()> {

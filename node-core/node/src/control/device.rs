@@ -1,8 +1,15 @@
 //! Commands about the devices that may open the panel of this node, and the rights of these devices.
 
+use covey_core::Command;
 use covey_os::clock;
-use covey_types::{Name, Wall, agent::Port, certificate::Role};
+use covey_types::{
+    Name, Wall,
+    agent::Port,
+    certificate::Role,
+    event::{EventKind, Excerpt},
+};
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use tokio::task::spawn_blocking;
 use ts_rs::TS;
 
@@ -18,13 +25,18 @@ const RESPONSES: [&str; 9] = [
     "agent.restart",
     "agent.resume",
     "agent.stop",
-    "alert.acknowledge",
-    "alert.mute",
-    "alert.unmute",
+    "auction.bid",
     "node.wake",
     "person.answer",
+    "problem.dismiss",
+    "problem.restore",
     "schedule.run",
 ];
+
+/// Arguments that name the object of a command. Every member stores the events, so these contain no
+/// other argument: it could be a password.
+const TARGET_POINTERS: [&str; 7] =
+    ["/name", "/spec/name", "/question", "/session", "/auction", "/map", "/changes/0/key"];
 
 /// Creates a link that pairs one browser with this node, within ten minutes.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -85,11 +97,70 @@ pub(super) async fn pair(control: &Control, request: PairDevice) -> ApiResult<De
 }
 
 pub(super) async fn revoke(control: &Control, request: RevokeDevice) -> ApiResult<()> {
-    with_devices(control, move |devices| devices.revoke(&request.name)).await
+    let device = request.name.clone();
+    with_devices(control, move |devices| devices.revoke(&request.name)).await?;
+    record(control, EventKind::DeviceRevoked { device }).await;
+    Ok(())
+}
+
+/// Exchanges a pairing code for the secret key of its device.
+pub(crate) async fn finish_pairing(control: Control, code: String) -> ApiResult<String> {
+    let secret = with_devices(&control, move |devices| devices.finish_pairing(&code)).await?;
+    let secret = secret.ok_or(ErrorCode::Unauthorized)?;
+    let key = control.node.parts.https.devices().keys.find(&secret);
+    let key = key.ok_or(ErrorCode::Unauthorized)?;
+
+    let role = format!("{:?}", key.scope).to_lowercase();
+    record(&control, EventKind::DevicePaired { device: key.name, role }).await;
+    Ok(secret)
+}
+
+/// Executes a command of a paired device. A change is recorded first, so that a device cannot avoid
+/// the record by closing its connection.
+pub(crate) async fn call_as_device(
+    mut control: Control,
+    key: DeviceKey,
+    command: &str,
+    arguments: Value,
+) -> ApiResult<Value> {
+    check_command(key.scope, command)?;
+    if let Some(event) = request_event(&key.name, command, &arguments) {
+        record(&control, event).await;
+    }
+
+    control.caller.device = Some(key.name);
+    control.call(command, arguments).await
+}
+
+/// Returns the event for a command of a device; `None` for a command that only reads.
+fn request_event(device: &Name, command: &str, arguments: &Value) -> Option<EventKind> {
+    let entry = COMMANDS.iter().find(|entry| entry.name == command)?;
+    if entry.tier == ConfirmationLevel::Read {
+        return None;
+    }
+
+    let target = TARGET_POINTERS.iter().find_map(|pointer| {
+        let value = arguments.pointer(pointer)?;
+        // A line break could forge a line of the record.
+        let text = value.as_str().map(|text| text.replace(char::is_control, " "));
+        text.or_else(|| value.as_u64().map(|number| number.to_string()))
+    });
+    Some(EventKind::DeviceRequested {
+        device: device.clone(),
+        action: entry.title.to_owned(),
+        target: target.as_deref().map(Excerpt::new),
+    })
+}
+
+async fn record(control: &Control, event: EventKind) {
+    // A node that cannot write to its disk reports that as a problem already.
+    if let Err(error) = control.execute(Command::NoteSettings { events: vec![event] }).await {
+        tracing::warn!(%error, "event of a device was not recorded");
+    }
 }
 
 /// Runs an operation on the devices, on a thread that may block.
-pub(crate) async fn with_devices<T: Send + 'static>(
+async fn with_devices<T: Send + 'static>(
     control: &Control,
     operation: impl FnOnce(&Devices) -> Result<T, KeyFileError> + Send + 'static,
 ) -> ApiResult<T> {
@@ -99,7 +170,7 @@ pub(crate) async fn with_devices<T: Send + 'static>(
 }
 
 /// Checks that a device with `role` may execute `command`.
-pub(crate) fn check_command(role: DeviceRole, command: &str) -> ApiResult<()> {
+fn check_command(role: DeviceRole, command: &str) -> ApiResult<()> {
     let Some(entry) = COMMANDS.iter().find(|entry| entry.name == command) else {
         return Err(ErrorCode::UnknownCommand { command: command.to_owned() }.into());
     };
@@ -114,6 +185,8 @@ pub(crate) fn check_command(role: DeviceRole, command: &str) -> ApiResult<()> {
         Role::Worker | Role::Operator if RESPONSES.contains(&command) => {
             Some(DeviceRole::Responder)
         }
+        // A person must be able to read the text that they approve.
+        Role::Worker if command == "session.subject" => Some(DeviceRole::Responder),
         Role::Worker | Role::Operator => Some(DeviceRole::Operator),
     };
     if least_role.is_some_and(|least_role| role >= least_role) {
@@ -128,12 +201,24 @@ mod tests {
     use super::*;
 
     #[test]
+    fn record_of_a_change_names_its_object_and_no_other_argument() {
+        let phone = Name::new("phone").unwrap();
+        let arguments = serde_json::json!({ "name": "DB\nKEY", "value": "hunter2" });
+
+        let event = format!("{:?}", request_event(&phone, "secret.set", &arguments));
+
+        assert!(event.contains("DB KEY") && !event.contains("hunter2"), "{event}");
+        assert_eq!(request_event(&phone, "agent.logs", &arguments), None);
+    }
+
+    #[test]
     fn each_role_adds_rights_and_none_controls_the_computer() {
         let roles = [DeviceRole::Observer, DeviceRole::Responder, DeviceRole::Operator];
         let verdicts = |command| roles.map(|role| check_command(role, command).is_ok());
 
         assert_eq!(verdicts("agent.logs"), [true; 3]);
         assert_eq!(verdicts("metrics.token"), [false; 3]);
+        assert_eq!(verdicts("session.subject"), [false, true, true]);
         for command in RESPONSES {
             assert_eq!(verdicts(command), [false, true, true], "{command}");
         }
@@ -141,7 +226,9 @@ mod tests {
         {
             assert_eq!(verdicts(command), [false, false, true], "{command}");
         }
-        for command in ["token.replace", "device.pair", "invite.create", "cluster.leave", "x"] {
+        for command in
+            ["token.replace", "demo.start", "device.pair", "invite.create", "cluster.leave", "x"]
+        {
             assert_eq!(verdicts(command), [false; 3], "{command}");
         }
         for command in ["exec.open", "exec.write", "exec.read", "exec.close"] {

@@ -43,7 +43,9 @@ impl Endpoint {
     /// File name in the data folder.
     pub const FILE: &str = "control.json";
 
-    pub(crate) fn new(address: SocketAddr, token: Token) -> Self {
+    /// Describes an endpoint of this process.
+    #[must_use]
+    pub fn new(address: SocketAddr, token: Token) -> Self {
         Self { url: format!("http://{address}"), token: token.reveal(), pid: std::process::id() }
     }
 

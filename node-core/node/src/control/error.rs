@@ -161,6 +161,8 @@ pub enum ErrorCode {
     SettingsRejected { reason: Box<SettingsError> },
     /// A ledger or auction command was rejected.
     MarketRejected { reason: Box<EconomicsError> },
+    /// The reservation of another user stands in the way; `reason` names its holder and its end.
+    Reserved { reason: String },
     /// A task command was rejected.
     TaskRejected { reason: Box<TaskError> },
     /// A session command was rejected.
@@ -203,8 +205,8 @@ pub enum ErrorCode {
     SharedNetwork,
     /// The node remains a member, because these agents have not reached another node in time.
     HandOverIncomplete { agents: Vec<Name> },
-    /// The alert does not exist, or is not active.
-    NoActiveAlert,
+    /// The problem is not open.
+    NoOpenProblem,
     /// The query exceeds the number of values in a reply.
     TooManyPoints {
         points: u64,

@@ -3,13 +3,16 @@
 use covey_host::{JobSpool, JobStream, OutputFrame};
 use covey_os::task::Task;
 use covey_state::balancer::{JobClass, JobView, NewTask, TaskPhase};
-use covey_types::{Name, job::JobSpec};
+use covey_types::{Name, certificate::Role, job::JobSpec};
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, TasksSubmitted, core::up_to};
-use crate::work::jobs::{JobOutputError, OutputForm, OutputPart};
+use crate::{
+    serve::reservations::{describe, held_by_other},
+    work::jobs::{JobOutputError, OutputForm, OutputPart},
+};
 
 /// Runs commands, each once on the least busy computer. They continue without the client.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -171,12 +174,19 @@ pub(super) async fn get(control: &Control, request: GetJob) -> ApiResult<JobView
         && let Ok(NewTask { queue, .. }) = NewTask::job(&view.spec, view.by)
     {
         let mut candidates = control.caller.messages().task_candidates(vec![queue]).await?;
-        let blocked_queues = control.caller.task_client.apply_reservations(&mut candidates)?;
+        let suitable: Vec<_> = candidates.values().flatten().cloned().collect();
+        control.caller.task_client.apply_reservations(&mut candidates)?;
         let is_busy = candidates.values().any(|candidates| !candidates.is_empty());
+
+        let members = control.caller.read(covey_core::Node::nodes).await?;
+        let consensus = &control.node.parts.consensus;
+        let obstacles = suitable.iter().filter_map(|it| held_by_other(consensus, it.node, view.by));
+        let reservation = obstacles.min_by_key(|it| it.end).map(|it| describe(&it, &members));
+
         let reason = if is_busy {
             "all computers that may run it are busy"
-        } else if !blocked_queues.is_empty() {
-            "all computers that may run it are reserved for others"
+        } else if let Some(reservation) = &reservation {
+            reservation
         } else if !view.spec.secrets.is_empty() {
             "no computer may run it: check that the submitter and a computer that runs its \
              programs may read its secrets, and check the labels"
@@ -216,6 +226,7 @@ impl From<JobOutputError> for ApiError {
             JobOutputError::State(error) => error.into(),
             JobOutputError::Content(error) => error.into(),
             JobOutputError::Masked => ErrorCode::OutputMasked.into(),
+            JobOutputError::Observer => ErrorCode::Forbidden { required_role: Role::Worker }.into(),
         }
     }
 }

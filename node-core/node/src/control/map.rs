@@ -93,6 +93,8 @@ requests_with! {
     CancelMap
     /// Runs the failed and cancelled jobs of a map of this node again.
     ResumeMap
+    /// Runs an ended map of this node again as a new one, with the present contents of its files.
+    RepeatMap
 }
 
 pub(super) async fn start(control: &Control, request: StartMap) -> ApiResult<MapStarted> {
@@ -185,6 +187,16 @@ pub(super) async fn resume(control: &Control, request: ResumeMap) -> ApiResult<(
     Ok(control.node.parts.maps.resume(request.map).await?)
 }
 
+pub(super) async fn repeat(control: &Control, request: RepeatMap) -> ApiResult<MapStarted> {
+    let plan = control.node.parts.maps.plan_to_repeat(request.map)?;
+    let preparation = spawn_blocking(move || plan.prepare().map(|()| plan));
+    let plan = preparation.await.map_err(|_ended| ErrorCode::Stopping)?;
+    let plan = plan.map_err(|error| ErrorCode::BadArguments { reason: error.to_string() })?;
+
+    control.node.primitives().wait_for_group().await?;
+    Ok(MapStarted { map: control.node.parts.maps.add(plan).await? })
+}
+
 fn local_paths(texts: &[String]) -> ApiResult<Vec<PathBuf>> {
     texts.iter().map(|text| local_folder(text).map_err(ApiError::from)).collect()
 }
@@ -193,9 +205,10 @@ impl From<MapError> for ApiError {
     fn from(error: MapError) -> Self {
         let reason = error.to_string();
         match error {
-            MapError::Unknown | MapError::NotResumable | MapError::NotDetached => {
-                ErrorCode::BadArguments { reason }.into()
-            }
+            MapError::Unknown
+            | MapError::NotResumable
+            | MapError::NotRepeatable
+            | MapError::NotDetached => ErrorCode::BadArguments { reason }.into(),
             MapError::Disk(_) | MapError::Unconfirmed | MapError::FilesEvicted => {
                 ErrorCode::Unavailable { reason }.into()
             }

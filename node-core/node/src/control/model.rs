@@ -148,7 +148,11 @@ pub(super) async fn list(control: &Control, _: ListModels) -> ApiResult<ModelCat
             matches!(&agent.runtime, Runtime::Endpoint { url: Some(url), .. } if urls.contains(url))
         })
     };
-    let mut servers = registry.find(&control.node.parts.host).await;
+    let mut servers = if control.node.parts.is_isolated {
+        Vec::new()
+    } else {
+        registry.find(&control.node.parts.host, &views.agents).await
+    };
     servers.retain(|server| !is_shared(server.port));
     let offers = servers.into_iter().filter_map(|server| offer(server, is_taken));
     let aliases = registry.aliases().into_iter().map(|(name, models)| ModelAlias { name, models });

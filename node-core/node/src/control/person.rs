@@ -2,7 +2,8 @@
 
 use std::time::Duration;
 
-use covey_raft::{PROPOSE_TIMEOUT, Primitives, ProposeError};
+use covey_os::clock;
+use covey_raft::{PROPOSE_TIMEOUT, Primitives, ProposeError, RaftGroup};
 use covey_state::{
     cluster_state::{ApplyResponse, ClusterState, StatePart},
     questions::{
@@ -11,7 +12,7 @@ use covey_state::{
     },
     request_key::IdempotencyKey,
 };
-use covey_types::{ClusterId, NodeId, certificate::Role};
+use covey_types::{ClusterId, NodeId, certificate::Role, time::Wall};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use tokio::time::sleep;
@@ -71,6 +72,9 @@ pub(crate) const ANSWER_TIMEOUT_MS: u64 = 60 * 60 * 1_000;
 /// Maximum time between two checks of an open question. Polling is needed because a forced recovery
 /// replaces the Raft group that is being watched.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// Time for which an answer is submitted again and again. It outlasts several elections, so that a
+/// person need not answer twice after the loss of the leader.
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(30);
 
 pub(super) async fn ask(caller: &Caller, request: AskPerson) -> ApiResult<QuestionView> {
     let key = key(request.key.clone())?;
@@ -98,11 +102,7 @@ pub(crate) async fn open_question(
 pub(crate) async fn answer(control: &Control, request: AnswerQuestion) -> ApiResult<()> {
     let AnswerQuestion { question, answer } = request;
     let group = control.node.primitives().wait_for_group().await?;
-    let find = |state: &ClusterState| {
-        state.questions().get(question).map(|question| question.plan.clone())
-    };
-    let (plan, _) = group.read_linearizable(PROPOSE_TIMEOUT, find).await?;
-    let plan = plan.ok_or_else(|| unknown_question_error(question))?;
+    let plan = find_plan(&group, question).await?;
     control.authorise(plan.role).await?;
     let answer = answer.to_string();
     if let AnswerForm::Fields { schema } = &plan.form {
@@ -110,12 +110,25 @@ pub(crate) async fn answer(control: &Control, request: AnswerQuestion) -> ApiRes
         let validation = SchemaValidator::new(&schema).and_then(|check| check.validate(&answer));
         validation.map_err(|reason| ErrorCode::BadArguments { reason })?;
     }
-    let command = QuestionCommand::Answer { question, role: plan.role, answer };
-    group.propose(command, None, PROPOSE_TIMEOUT).await?;
+    let device = control.caller.device.clone();
+    let command = QuestionCommand::Answer { question, role: plan.role, answer, device };
+    group.propose(command, None, DELIVERY_TIMEOUT).await?;
     // Wait until this node has applied the answer, so that the next read shows it. A failure is
     // ignored, because the answer is already committed.
     drop(group.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await);
     Ok(())
+}
+
+/// Returns the plan of a question. A plan never changes, so the leader, which may have been
+/// lost, is asked only about a question that this node does not know yet.
+async fn find_plan(group: &RaftGroup, question: u64) -> Result<QuestionPlan, ProposeError> {
+    let find = |state: &ClusterState| Some(state.questions().get(question)?.plan.clone());
+    if let (Some(plan), _) = group.read_local(find) {
+        return Ok(plan);
+    }
+
+    let (plan, _) = group.read_linearizable(PROPOSE_TIMEOUT, find).await?;
+    plan.ok_or_else(|| unknown_question_error(question))
 }
 
 pub(crate) async fn questions(
@@ -123,12 +136,23 @@ pub(crate) async fn questions(
     request: ListQuestions,
 ) -> ApiResult<Vec<QuestionView>> {
     let group = control.node.primitives().wait_for_group().await?;
+
+    // The Raft clock stands still while the cluster is off or has no majority.
+    let raft_clock = group.raft_clock();
+    let view = |question: &PersonQuestion| {
+        let mut view = QuestionView::from(question);
+        if question.end.is_none() {
+            let remaining_ms = question.deadline.saturating_sub(raft_clock) / 1_000_000;
+            view.deadline = Wall(clock::wall().0.saturating_add(remaining_ms));
+        }
+        view
+    };
     let views = |state: &ClusterState| {
         let questions = state.questions();
         let questions = questions.iter_open().chain(questions.iter_ended());
         let is_wanted =
             |question: &&PersonQuestion| request.question.is_none_or(|id| question.id == id);
-        questions.filter(is_wanted).map(QuestionView::from).collect()
+        questions.filter(is_wanted).map(view).collect()
     };
     Ok(group.read_local(views).0)
 }
@@ -206,6 +230,7 @@ async fn plan(caller: &Caller, request: AskPerson) -> ApiResult<QuestionPlan> {
         default: default.map(|answer| answer.to_string()),
         details: None,
         link: None,
+        session: None,
     })
 }
 

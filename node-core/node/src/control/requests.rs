@@ -26,8 +26,6 @@ requests_with! {
     GetPairing
     /// Diagnoses discovery and connection problems; takes some seconds.
     RunDoctor
-    /// Lists the latest alert of each rule and subject, active alerts first.
-    ListAlerts
     /// Lists the alert rules with the thresholds of this node.
     ListAlertRules
     /// Sends a test from this node to every destination of the setting `alerts.notify`.

@@ -8,7 +8,6 @@ use std::{
 };
 
 use covey_core::{
-    monitor::AlertView,
     node::{AgentView, NodeView, StatusView},
     pairing::PairingView,
     registry::ChangeView,
@@ -17,12 +16,11 @@ use covey_state::settings::SettingsVersionView;
 use covey_types::{
     Name, NodeId,
     agent::LogLine,
-    alert::{AlertRule, Subject},
     event::{EventId, EventRecord},
 };
 use serde_json::Value;
 
-use super::{AlertRow, EventView, Topic};
+use super::{EventView, Topic};
 use crate::{Views, base::json::to_json};
 
 /// Difference between two views.
@@ -62,7 +60,6 @@ pub(super) fn changes(topic: &Topic, before: Option<&Views>, now: &Views) -> Row
         }
         Topic::Nodes => diff_table(before.map(|views| &*views.nodes), &now.nodes),
         Topic::Agents => diff_table(before.map(|views| &*views.agents), &now.agents),
-        Topic::Alerts => diff_table(before.map(|views| &*views.alerts), &now.alerts),
         Topic::Events => diff_stream(before.map(|views| &*views.events), &now.events),
         Topic::Logs { .. } | Topic::Names { .. } | Topic::Settings { .. } => RowChanges::default(),
     }
@@ -186,7 +183,6 @@ keys! {
     PairingView, &'static str: |_view| "pairing";
     NodeView, NodeId: |view| view.id;
     AgentView, Name: |view| view.id.clone();
-    AlertView as AlertRow, AlertKey: |view| AlertKey(view.rule, view.subject.clone());
     Arc<EventRecord> as EventView, EventId: |event| event.id();
     ChangeView, u64: |change| change.seq;
     SettingsVersionView, u64: |view| view.version;
@@ -194,15 +190,4 @@ keys! {
         let node = line.node.as_ref().map(NodeId::short).unwrap_or_default();
         format!("{}-{node}-{}", line.at.0, line.seq)
     };
-}
-
-/// Id of an alert: rule and subject.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct AlertKey(AlertRule, Subject);
-
-impl Display for AlertKey {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let Self(rule, subject) = self;
-        write!(f, "{}/{subject}", rule.name())
-    }
 }

@@ -106,7 +106,6 @@ impl Subscription {
             | Topic::Nodes
             | Topic::Agents
             | Topic::Pairing
-            | Topic::Alerts
             | Topic::Events) => TopicFeed::Table(TableFeed::new(id, table, node.views(), deferred)),
         };
         Self { node, viewport, feed }

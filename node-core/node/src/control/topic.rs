@@ -17,8 +17,6 @@ pub enum Topic {
     Agents,
     /// Pairing state, as one row.
     Pairing,
-    /// Latest alert of each rule and subject.
-    Alerts,
     /// Events: the newest, then each event on arrival. Rows are never removed.
     Events,
     /// Log of an agent: the newest lines, then each new line. Rows are never removed.
@@ -46,7 +44,6 @@ impl Topic {
             Self::Nodes => "nodes",
             Self::Agents => "agents",
             Self::Pairing => "pairing",
-            Self::Alerts => "alerts",
             Self::Events => "events",
             Self::Logs { .. } => "logs",
             Self::Names { .. } => "names",
@@ -61,12 +58,9 @@ impl Topic {
             Self::Logs { name } => serde_json::json!({ "name": name }),
             Self::Names { prefix } => serde_json::json!({ "prefix": prefix }),
             Self::Settings { after } => serde_json::json!({ "after": after }),
-            Self::Status
-            | Self::Nodes
-            | Self::Agents
-            | Self::Pairing
-            | Self::Alerts
-            | Self::Events => serde_json::json!({}),
+            Self::Status | Self::Nodes | Self::Agents | Self::Pairing | Self::Events => {
+                serde_json::json!({})
+            }
         }
     }
 
@@ -90,7 +84,7 @@ impl Topic {
         }
         let has_no_params =
             params.is_null() || params.as_object().is_some_and(serde_json::Map::is_empty);
-        [Self::Status, Self::Nodes, Self::Agents, Self::Pairing, Self::Alerts, Self::Events]
+        [Self::Status, Self::Nodes, Self::Agents, Self::Pairing, Self::Events]
             .into_iter()
             .find(|candidate| candidate.name() == topic && has_no_params)
             .ok_or_else(|| refusal().into())

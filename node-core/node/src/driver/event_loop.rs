@@ -319,8 +319,7 @@ impl Driver {
             | Input::Uplink(_)
             | Input::Networks(_)
             | Input::Measured(_) => ViewChange::Metrics,
-            Input::AlertNotified(_)
-            | Input::Appended { .. }
+            Input::Appended { .. }
             | Input::EventsLoaded { .. }
             | Input::EventsDropped { .. }
             | Input::EventsGrown
@@ -447,6 +446,9 @@ impl Driver {
     /// Reports the local networks. They are polled, because the system does not announce a change
     /// of the router.
     async fn report_networks(&mut self) {
+        if self.parts.is_isolated {
+            return;
+        }
         self.handle(Input::Networks(covey_net::local_networks())).await;
     }
 
@@ -456,7 +458,7 @@ impl Driver {
         self.handle(Input::DamagedContent(damaged)).await;
 
         let old_disk = self.problems.disk_state();
-        let Some(problems) = self.problems.poll(self.node.id(), &self.parts) else { return };
+        let Some(problems) = self.problems.poll(&self.node, &self.parts) else { return };
         self.handle(Input::Problems(problems)).await;
         let disk = self.problems.disk_state();
         if disk != old_disk {

@@ -21,7 +21,7 @@ const MAX_LEN: u64 = 512;
 
 /// Lock of a data folder; released on drop, or by the operating system if the process dies.
 #[derive(Debug)]
-pub(crate) struct Lock {
+pub struct Lock {
     _file: File,
 }
 
@@ -35,7 +35,7 @@ pub struct Holder {
 
 /// Reason why the lock was not taken.
 #[derive(Debug)]
-pub(super) enum LockFailure {
+pub enum LockFailure {
     /// Another process holds the lock.
     Held(Holder),
     /// The lock file is unusable.
@@ -43,8 +43,12 @@ pub(super) enum LockFailure {
 }
 
 impl Lock {
-    /// Takes the lock of the folder `data`, or reports its holder.
-    pub(super) fn take(data: &Path) -> Result<Self, LockFailure> {
+    /// Takes the lock of the folder `data`.
+    ///
+    /// # Errors
+    ///
+    /// See [`LockFailure`].
+    pub fn take(data: &Path) -> Result<Self, LockFailure> {
         let mut options = OpenOptions::new();
         let options = options.read(true).write(true).create(true).truncate(false);
         let mut file = options.open(data.join(FILE)).map_err(LockFailure::Io)?;

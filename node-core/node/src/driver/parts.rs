@@ -14,7 +14,7 @@ use crate::{
     base::supervisor::Supervisor,
     content::Content,
     decide::market::SealedBidStore,
-    observe::monitor::Monitor,
+    observe::{availability::Availability, monitor::Monitor},
     rpc::NodeRpc,
     serve::{
         gateway::Gateway,
@@ -45,6 +45,7 @@ pub(crate) struct NodeParts {
     pub(crate) name_lease: NameLeaseClock,
     pub(crate) sealed_bids: SealedBidStore,
     pub(crate) monitor: Monitor,
+    pub(crate) availability: Availability,
     pub(crate) content: Content,
     pub(crate) jobs: Jobs,
     pub(crate) maps: Maps,
@@ -59,6 +60,8 @@ pub(crate) struct NodeParts {
     pub(crate) models: Models,
     /// Addresses at which the node listens.
     pub(crate) listen: Arc<[IpAddr]>,
+    /// `true` if the node ignores the networks and model servers of its machine.
+    pub(crate) is_isolated: bool,
     pub(crate) wake: WakeOnLan,
 }
 

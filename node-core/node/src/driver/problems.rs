@@ -6,15 +6,19 @@ mod leader;
 mod models;
 mod panics;
 mod ports;
+mod reservations;
 mod schedules;
 mod snapshots;
 mod survivor;
 
 use std::time::Duration;
 
-use covey_core::problems::{ProblemKind, ProblemView, Remedy};
+use covey_core::{
+    Node,
+    problems::{ProblemKind, ProblemView, Remedy},
+};
 use covey_state::cluster_state::ClusterState;
-use covey_types::{NodeId, alert::Subject, node_summary::DiskState};
+use covey_types::{alert::Subject, node_summary::DiskState};
 use tokio::time::Instant;
 
 use self::{leader::LeaderWatch, survivor::SurvivorWatch};
@@ -41,7 +45,8 @@ impl ShellProblems {
     }
 
     /// Returns the problems; `None` if they are those of the last call.
-    pub(super) fn poll(&mut self, me: NodeId, parts: &NodeParts) -> Option<Vec<ProblemView>> {
+    pub(super) fn poll(&mut self, node: &Node, parts: &NodeParts) -> Option<Vec<ProblemView>> {
+        let me = node.id();
         let mut problems = disk::problems(me, parts);
         problems.extend(snapshots::problems(&parts.content.damaged()));
         problems.extend(panics::problem(me, &parts.supervisor.recent_panics()));
@@ -74,6 +79,7 @@ impl ShellProblems {
                 );
             };
             group.read_tasks(add_schedule_problems);
+            problems.extend(group.read_local(|it| reservations::problems(node, it.economics())).0);
         }
         if problems == self.reported {
             return None;

@@ -78,7 +78,7 @@ async fn supervise(mut driver: Driver, inputs: DriverInputs, commands: Vec<Comma
     driver.listeners.set(BTreeMap::new()).await;
     driver.container_listeners.set(BTreeMap::new()).await;
     driver.lan_services.set(Entrance::default()).await;
-    let NodeParts { net, store, host, rpc, consensus, supervisor, tasks, .. } =
+    let NodeParts { net, store, host, rpc, consensus, supervisor, tasks, monitor, .. } =
         driver.parts.clone();
     drop(driver);
     let cause = result.unwrap_or_else(|panic| StopCause::Broken { message: panic.message });
@@ -105,6 +105,7 @@ async fn supervise(mut driver: Driver, inputs: DriverInputs, commands: Vec<Comma
     rpc.shutdown().await;
     tasks.shutdown().await;
     if cause != StopCause::Killed {
+        let _join_result = spawn_blocking(move || monitor.close()).await;
         store.save_addresses(adapters::to_store(book)).await;
     }
     store.close().await;

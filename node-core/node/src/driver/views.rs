@@ -6,7 +6,6 @@ use covey_core::{
     Node,
     node::{AgentView, StatusView},
 };
-use covey_os::clock;
 use covey_raft::ConsensusHandle;
 use covey_state::{cluster_state::ClusterState, questions::OpenQuestionView};
 use covey_types::{Name, event::EventRecord, hlc::Stamp};
@@ -78,7 +77,6 @@ impl ViewPublisher {
                 pairing: node.pairing(),
                 events: Vec::new(),
                 traffic: Vec::new(),
-                alerts: Vec::new(),
             })),
             names: watch::Sender::new(node.registry().changes().head()),
             events: BTreeMap::new(),
@@ -242,7 +240,6 @@ impl ViewPublisher {
             pairing: node.pairing(),
             events: self.events.values().cloned().collect(),
             traffic: self.traffic.clone(),
-            alerts: node.alerts(clock::wall()),
         });
         drop(self.views.send_replace(Arc::clone(&views)));
         self.change = ViewChange::Nothing;

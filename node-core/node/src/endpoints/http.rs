@@ -15,6 +15,9 @@ mod socket;
 
 pub use content::StoredTree;
 pub use content::streamed;
+pub use panel::serve as serve_panel;
+
+pub use crate::serve::gateway::{LoopbackListener, is_loopback};
 
 use std::{io, net::SocketAddr, ops::RangeInclusive, sync::Arc, time::Duration};
 
@@ -47,10 +50,7 @@ use crate::{
         endpoint::{Endpoint, EndpointFile, PersistedEndpoint},
     },
     serve::{
-        gateway::{
-            self, ClientSource, Downstream, Gateway, LoopbackListener, agent_of,
-            is_local_model_request,
-        },
+        gateway::{self, ClientSource, Downstream, Gateway, agent_of, is_local_model_request},
         scrape,
     },
 };
@@ -312,7 +312,7 @@ fn router(shared: Arc<HttpState>) -> Router {
         .route("/mcp", any(mcp::serve))
         .route("/login/{code}", get(login::open))
         .route("/oauth/callback", get(sign_in::finish))
-        .fallback(panel::serve)
+        .fallback(serve_panel)
         .layer(DefaultBodyLimit::max(MAX_BODY_LEN))
         .layer(middleware::from_fn_with_state(Arc::clone(&shared), guard::until_replaced))
         .layer(middleware::from_fn_with_state(Arc::clone(&shared), guard::origin))
@@ -367,6 +367,11 @@ async fn command(
     Path(name): Path<String>,
     body: Result<Bytes, BytesRejection>,
 ) -> ApiResult<Json<Value>> {
+    control.call(&name, parse_arguments(body)?).await.map(Json)
+}
+
+/// Reads the arguments of a command from the body of its request.
+fn parse_arguments(body: Result<Bytes, BytesRejection>) -> ApiResult<Value> {
     let body = body.map_err(|rejection| {
         if rejection.status() == StatusCode::PAYLOAD_TOO_LARGE {
             ErrorCode::RequestTooLarge { max: MAX_BODY_LEN }
@@ -375,10 +380,7 @@ async fn command(
         }
     })?;
     let arguments = if body.is_empty() { Ok(Value::Null) } else { serde_json::from_slice(&body) };
-    let arguments = arguments.map_err(|error: serde_json::Error| ErrorCode::BadArguments {
-        reason: error.to_string(),
-    })?;
-    control.call(&name, arguments).await.map(Json)
+    arguments.map_err(|error| ErrorCode::BadArguments { reason: error.to_string() }.into())
 }
 
 /// Serves the metrics of the cluster in the text format of Prometheus, version 0.0.4.
@@ -454,6 +456,7 @@ fn http_status(cause: &ErrorCode) -> StatusCode {
         | ErrorCode::PairingRejected { .. }
         | ErrorCode::CoordinationRejected { .. }
         | ErrorCode::MarketRejected { .. }
+        | ErrorCode::Reserved { .. }
         | ErrorCode::SessionRejected { .. }
         | ErrorCode::UnknownParent { .. }
         | ErrorCode::KeyReused { .. }
@@ -464,7 +467,7 @@ fn http_status(cause: &ErrorCode) -> StatusCode {
         | ErrorCode::OwnNode
         | ErrorCode::RecoveryImpossible { .. }
         | ErrorCode::SuccessionRejected { .. }
-        | ErrorCode::NoActiveAlert
+        | ErrorCode::NoOpenProblem
         | ErrorCode::NoActiveRebalance
         | ErrorCode::HandOverIncomplete { .. }
         | ErrorCode::NoNetwork

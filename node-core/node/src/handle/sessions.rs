@@ -101,13 +101,13 @@ impl SessionClient {
         loop {
             // Marked before the check, so that no change between check and wait is missed.
             revision.mark_unchanged();
-            let (has_ended, local_revision) = group.read_local(|state| is_over(state.sessions()));
+            let ((has_ended, was_started), _) = group
+                .read_local(|state| (is_over(state.sessions()), state.sessions().was_started(id)));
             let wait = match has_ended {
                 Some(true) => Duration::ZERO,
                 Some(false) => wait,
-                // A session's id is the revision that started it, which this node may not have
-                // applied yet.
-                None if local_revision < id => wait.max(Self::FOLLOW_TIMEOUT),
+                // This node may not have applied the start yet.
+                None if !was_started => wait.max(Self::FOLLOW_TIMEOUT),
                 None => return Ok(None),
             };
             let deadline = started_at + wait;

@@ -1,8 +1,8 @@
-//! Metrics of this node and its agents: collection, storage and queries; notifications about alerts.
+//! Metrics of this node and its agents: collection, storage and queries.
 //!
 //! A task collects metrics every second. The last fifteen minutes stay in memory
 //! (`covey_core::monitor::Recorder`), and the last month in files. Metrics of
-//! other nodes are queried over the fabric.
+//! other nodes are queried over the fabric; two members keep a copy for the time a node is off.
 //!
 //! # Invariants
 //!
@@ -15,26 +15,27 @@
 //! Alert rules: `covey_core::monitor`. System metrics: `host`.
 
 mod clocks;
-mod delivery;
+mod copies;
+mod disks;
 mod gather;
 mod history;
 mod machine;
-mod mail;
-mod message;
-mod notify;
+mod programs;
 pub(crate) mod prometheus;
 mod query;
 mod reported;
+mod store;
 #[cfg(test)]
 mod tests;
 mod traffic;
-mod usage;
 
-pub(crate) use delivery::deliver;
+pub(crate) use copies::may_keep_copies;
 pub use history::MAX_LEN;
-pub(crate) use history::{QUARTER_MINUTES, RETAINED_DAYS, RETAINED_HOURS};
+pub(crate) use history::{MirrorQuery, RETAINED_DAYS, resolution_s};
 pub(crate) use machine::{Monitor, start};
-pub(crate) use message::AlertMessage;
-pub use query::{MetricQuery, MetricResponse, MetricValue, SeriesSubjects};
+pub(crate) use query::replica_number;
+pub use query::{
+    MetricQuery, MetricResponse, MetricValue, MetricsWindow, SeriesQuery, SeriesSources,
+};
 pub(crate) use reported::TooManyMetrics;
-pub use usage::{Workload, WorkloadKind};
+pub(crate) use store::MetricStore;

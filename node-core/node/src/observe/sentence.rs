@@ -1,4 +1,4 @@
-//! Sentences that describe events and alerts to people.
+//! Sentences that describe events to people.
 //!
 //! The command line, the panel, webhooks and mail all show these sentences. A client only renders
 //! the parts: it looks up the names of nodes, adds links, and formats times in its time zone.
@@ -10,7 +10,6 @@ macro_rules! sentence {
     };
 }
 
-mod alert;
 mod event;
 #[cfg(test)]
 mod tests;
@@ -20,10 +19,7 @@ use covey_types::{Name, NodeId, Wall};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-pub(crate) use self::{
-    alert::{alert_raised, alert_resolved, threshold_condition},
-    event::{describe_event, describe_repeats},
-};
+pub(crate) use self::event::{describe_event, describe_repeats};
 
 /// Sentence for people, without a full stop.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]

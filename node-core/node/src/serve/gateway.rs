@@ -91,7 +91,10 @@ use self::{
 };
 use crate::{
     base::{Base, requests::RequestQueue, supervisor::Supervisor},
-    observe::{traces::Traces, traffic::TrafficMeters},
+    observe::{
+        traces::Traces,
+        traffic::{TrafficMeters, TrafficTable},
+    },
     rpc::{AgentCallError, NodeRpc, PreviousAttempt},
     serve::{models::Models, wake::WakeOnLan},
     settings::NodeSettings,
@@ -99,10 +102,11 @@ use crate::{
 
 pub(crate) use chat::{ChatError, ChatReply};
 pub(crate) use clients::ClientLimits;
-pub(crate) use headers::{agent_of, is_loopback};
+pub(crate) use headers::agent_of;
+pub use headers::is_loopback;
 pub(crate) use lan::LanServices;
 pub(crate) use listeners::{BlockedPort, PortClients, TcpListeners};
-pub(crate) use loopback::LoopbackListener;
+pub use loopback::LoopbackListener;
 pub(crate) use mcp::McpConnection;
 pub(crate) use model_access::{ClientSource, is_local_model_request};
 pub(crate) use served_by::ServedBy;
@@ -170,8 +174,8 @@ pub(crate) enum ConnectError {
     #[error("{0} has no such port")]
     NoPort(Name),
     /// The agent is a model server that is reserved for another account: wait for the end.
-    #[error("this model server is reserved for another user until {until}")]
-    Reserved { until: String },
+    #[error("{reservation}")]
+    Reserved { reservation: String },
 }
 
 /// Failure of one attempt.
@@ -193,6 +197,7 @@ pub(crate) fn start(
     models: Models,
     wake: WakeOnLan,
     settings: NodeSettings,
+    traffic: TrafficTable,
 ) -> Gateway {
     let host = base.host.clone();
     let tasks = base.tasks.clone();
@@ -220,7 +225,9 @@ pub(crate) fn start(
         supervisor,
         tasks,
     };
-    base.supervise_with("traffic reports", gateway.clone(), reports::send_reports);
+    base.supervise_with("traffic reports", (gateway.clone(), traffic), |base, (gateway, table)| {
+        reports::send_reports(base, gateway, table)
+    });
     base.supervise_with("ports of containers", gateway.clone(), stack_ports::follow);
     gateway
 }
@@ -276,7 +283,7 @@ impl Gateway {
         }
         loop {
             let mut last_failure = None;
-            for (instance, route) in self.unreserved_instances(agent, port)? {
+            for (instance, route) in self.unreserved_instances(agent, port).await? {
                 let in_flight = self.connections.begin(&instance);
                 let opened = tokio::select! {
                     biased;

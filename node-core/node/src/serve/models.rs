@@ -32,6 +32,7 @@ use std::{
     time::Duration,
 };
 
+use covey_core::node::AgentView;
 use covey_host::Host;
 use covey_os::{entropy, task::Task};
 use covey_types::{Name, NodeId};
@@ -146,8 +147,8 @@ impl Models {
     }
 
     /// Looks for servers on this machine that a person may share.
-    pub(crate) async fn find(&self, host: &Host) -> Vec<FoundServer> {
-        self.foreign.lock().await.probe(&servers::common_ports(host)).await
+    pub(crate) async fn find(&self, host: &Host, agents: &[AgentView]) -> Vec<FoundServer> {
+        self.foreign.lock().await.probe(&servers::common_ports(host, agents)).await
     }
 
     /// Stores the models that the servers on this node reported, and removes expired servers.

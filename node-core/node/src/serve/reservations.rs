@@ -1,8 +1,14 @@
 //! Reservations that are in force, as this node knows them.
 
+use chrono::{DateTime, Timelike as _};
+use chrono_tz::Tz;
+use covey_core::{Node, node::NodeView};
 use covey_os::clock;
 use covey_raft::ConsensusHandle;
-use covey_state::economics::reservation::ActiveReservation;
+use covey_state::economics::reservation::{ActiveReservation, ReservationTarget};
+use covey_types::{NodeId, Wall};
+
+use crate::base::requests::RequestQueue;
 
 /// Returns the reservations that are in force by the clock of this node.
 ///
@@ -11,4 +17,60 @@ use covey_state::economics::reservation::ActiveReservation;
 pub(crate) fn active_reservations(consensus: &ConsensusHandle) -> Vec<ActiveReservation> {
     let Some(group) = consensus.group() else { return Vec::new() };
     group.read_local(|state| state.economics().reservations().active(clock::wall())).0
+}
+
+/// Returns the reservation that keeps the user of the node `user` from `computer`.
+pub(crate) fn held_by_other(
+    consensus: &ConsensusHandle,
+    computer: NodeId,
+    user: NodeId,
+) -> Option<ActiveReservation> {
+    let target = ReservationTarget::Computer(computer);
+    active_reservations(consensus).into_iter().find(|it| it.target == target && it.holder != user)
+}
+
+/// Describes a reservation: `studio is reserved for attic until 18:00`.
+pub(crate) fn describe(reservation: &ActiveReservation, nodes: &[NodeView]) -> String {
+    let target = target_name(&reservation.target, nodes);
+    let holder = member_name(reservation.holder, nodes);
+    format!("{target} is reserved for {holder} until {}", format_local_time(reservation.end))
+}
+
+/// Describes a reservation like [`describe`], with the names that the node knows now.
+pub(crate) async fn describe_now(
+    reservation: &ActiveReservation,
+    requests: &RequestQueue,
+) -> String {
+    describe(reservation, &requests.read(Node::nodes).await.unwrap_or_default())
+}
+
+/// Returns the name of a computer or a model.
+pub(crate) fn target_name(target: &ReservationTarget, nodes: &[NodeView]) -> String {
+    match target {
+        ReservationTarget::Computer(node) => member_name(*node, nodes),
+        ReservationTarget::Model(model) => model.clone(),
+    }
+}
+
+/// Returns the name of a member, or else the short id.
+pub(crate) fn member_name(id: NodeId, nodes: &[NodeView]) -> String {
+    nodes.iter().find(|node| node.id == id).map_or_else(|| id.short(), |node| node.name.clone())
+}
+
+/// Returns the time zone of this computer.
+pub(crate) fn local_zone() -> Tz {
+    iana_time_zone::get_timezone().ok().and_then(|zone| zone.parse().ok()).unwrap_or(Tz::UTC)
+}
+
+/// Formats a time in the zone of this computer: `18:00` today, and else `2027-01-31 18:00`.
+#[must_use]
+pub fn format_local_time(time: Wall) -> String {
+    let zone = local_zone();
+    let [time, now] = [time, clock::wall()].map(|Wall(ms)| {
+        let utc = DateTime::from_timestamp_millis(ms.cast_signed()).unwrap_or_default();
+        utc.with_timezone(&zone).naive_local()
+    });
+
+    let time_of_day = format!("{:02}:{:02}", time.hour(), time.minute());
+    if time.date() == now.date() { time_of_day } else { format!("{} {time_of_day}", time.date()) }
 }

@@ -44,7 +44,12 @@ impl TunnelRequest for ExecRequest {
 
 /// Serves the commands of members, and returns the sessions of this node.
 pub(crate) fn start(base: &Base) -> ExecSessions {
-    let service = ExecService { host: base.host.clone(), requests: base.requests.clone() };
+    let service = ExecService {
+        host: base.host.clone(),
+        requests: base.requests.clone(),
+        consensus: base.consensus.clone(),
+        node: base.id,
+    };
     let sessions = ExecSessions::new(base, service.clone());
     base.tunnels.register(move |from, request: ExecRequest, tunnel| {
         service.clone().serve(from, request, tunnel)

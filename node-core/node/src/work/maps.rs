@@ -79,6 +79,9 @@ pub(crate) enum MapError {
          computer started it in the panel or with `--detach`"
     )]
     NotResumable,
+    /// The map is open, or the panel of this node has not started it.
+    #[error("you can run a job again after it has ended, on the computer whose panel started it")]
+    NotRepeatable,
     /// This node has no record of the map, or has delivered its results to a folder.
     #[error("you can wait only for a map that this computer started with `covey map --detach`")]
     NotDetached,
@@ -187,6 +190,10 @@ impl MapRecord {
         self.outcomes.iter().flatten().any(|outcome| outcome.state == state)
     }
 
+    fn can_repeat(&self) -> bool {
+        !self.is_open() && self.plan.prepared.is_none()
+    }
+
     fn can_resume(&self) -> bool {
         !self.is_open()
             && (self.has_outcome(TaskPhase::Failed) || self.has_outcome(TaskPhase::Cancelled))
@@ -266,6 +273,12 @@ impl Maps {
         self.spawn_runner(id);
         self.save_or_warn(id).await;
         Ok(())
+    }
+
+    /// Returns the plan of an ended map, for another run.
+    pub(crate) fn plan_to_repeat(&self, id: u64) -> Result<MapPlan, MapError> {
+        let record = self.record(id).filter(MapRecord::can_repeat);
+        record.map(|record| MapPlan::clone(&record.plan)).ok_or(MapError::NotRepeatable)
     }
 
     fn spawn_runner(&self, id: u64) {

@@ -15,8 +15,9 @@ use covey_types::{
 
 use super::{
     AgentWorker, Bid, LoadLimits, NoCandidate, NodeLoad, Pool, Preference, Price, Queue,
-    RandomSource, Task, TaskAssignment, TaskPayload, TaskState, Tasks,
+    RandomSource, Task, TaskAssignment, TaskPayload, TaskState, Tasks, reserved::held_computers,
 };
+use crate::economics::reservation::ActiveReservation;
 
 /// Agent that can do the tasks of a queue.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -78,6 +79,7 @@ pub struct Dispatcher {
     pools: BTreeMap<Queue, Pool>,
     /// Attempt numbers by task id, for attempts with a running request or an unreported end.
     attempts_in_progress: BTreeMap<u64, u32>,
+    reservations: Vec<ActiveReservation>,
 }
 
 impl Dispatcher {
@@ -91,7 +93,13 @@ impl Dispatcher {
             random: RandomSource::new(seed),
             pools: BTreeMap::new(),
             attempts_in_progress: BTreeMap::new(),
+            reservations: Vec::new(),
         }
+    }
+
+    /// Sets the reservations in force: the jobs of a holder fill the reserved computer first.
+    pub fn set_reservations(&mut self, active: Vec<ActiveReservation>) {
+        self.reservations = active;
     }
 
     /// Returns the actions due at `clock`. `candidates` lists the queues whose steward this node
@@ -220,7 +228,12 @@ impl Dispatcher {
                     Some(round.next_round_at.map_or(not_before, |at| at.min(not_before)));
                 continue;
             }
-            match select_agent(pool, &mut self.random, task) {
+
+            let selection = match select_reserved(pool, &self.reservations, task) {
+                Some(computer) => Ok((computer, None)),
+                None => select_agent(pool, &mut self.random, task),
+            };
+            match selection {
                 Ok((agent, amount)) => {
                     let attempt = task.attempt.saturating_add(1);
                     let node = candidates_by_name.get(&agent).map(|candidate| candidate.node);
@@ -242,6 +255,17 @@ impl Dispatcher {
             }
         }
     }
+}
+
+/// Selects a computer that the submitter of a job has reserved, if one has a free slot.
+fn select_reserved(pool: &mut Pool, active: &[ActiveReservation], task: &Task) -> Option<Name> {
+    if task.prefers.is_some() || task.spec.pay.is_some() {
+        return None;
+    }
+    held_computers(active, &task.spec.queue)
+        .map(|(computer, _)| Name::from_node_id(computer))
+        .filter(|computer| !task.unable.contains(computer))
+        .find_map(|computer| pool.assign_if_free(&computer))
 }
 
 /// Selects an agent, and the price if the task pays.

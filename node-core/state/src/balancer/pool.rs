@@ -157,6 +157,13 @@ impl Pool {
         })
     }
 
+    /// Assigns a task to the agent `name` if that agent has room.
+    pub(super) fn assign_if_free(&mut self, name: &Name) -> Option<Name> {
+        let slot = self.names.get(name).copied()?;
+        let worker = self.members.get(slot.0)?.as_ref()?.worker;
+        if self.limits.admit(&worker) { self.assign(slot).ok() } else { None }
+    }
+
     /// Assigns a task to the agent `name` if that agent has room, and is about as free as the least
     /// loaded agent. Returns `None` otherwise, and with any other strategy than the least load.
     pub(super) fn assign_if_equally_free(&mut self, name: &Name) -> Option<Name> {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use covey_types::ids::NodeId;
+use covey_types::ids::{Name, NodeId};
 
 use super::{OpenTasks, Queue, TaskCandidate, Tasks};
 use crate::economics::reservation::{ActiveReservation, ReservationTarget};
@@ -12,7 +12,8 @@ impl Tasks {
     /// returns the queues that thereby lost their last candidate.
     ///
     /// Jobs that run already are left to finish. They take no slot from the holder, and their CPU
-    /// load does not keep the jobs of the holder out.
+    /// load does not keep the jobs of the holder out. Schedules run as always: a backup must not
+    /// wait for the end of a night.
     pub fn apply_reservations(
         &self,
         active: &[ActiveReservation],
@@ -34,6 +35,10 @@ impl Tasks {
                     self.make_room(candidate, competes);
                     continue;
                 }
+                if queue.alone_rule().is_some() {
+                    continue;
+                }
+
                 nodes.retain(|candidate| candidate.node != node);
                 if nodes.is_empty() {
                     blocked_queues.insert(queue.clone());
@@ -41,6 +46,20 @@ impl Tasks {
             }
         }
         blocked_queues
+    }
+
+    /// Returns the jobs that run on `node`, each with the node for whose user it works.
+    #[must_use]
+    pub fn job_users(&self, node: NodeId, active: &[ActiveReservation]) -> BTreeMap<u64, NodeId> {
+        let name = Name::from_node_id(node);
+        let user = |id: u64| {
+            let job = self.get(id).filter(|job| job.is_assigned_to(&name))?;
+            let held = held_computers(active, &job.spec.queue).next();
+            Some((id, held.map_or(job.by, |(_, holder)| holder)))
+        };
+
+        let queues = self.open_queues().filter(|(queue, _)| queue.is_job());
+        queues.flat_map(|(_, jobs)| jobs.running()).filter_map(user).collect()
     }
 
     /// Adds a slot to a computer for each running job of the queues that `competes` selects.
@@ -51,10 +70,21 @@ impl Tasks {
             |id: &u64| self.get(*id).is_some_and(|job| job.is_assigned_to(&candidate.agent));
         let count = u32::try_from(jobs.filter(runs_there).count()).unwrap_or(u32::MAX);
         candidate.concurrency = candidate.concurrency.map(|slots| slots.saturating_add(count));
-        if let Some(load) = candidate.node_load.as_mut().filter(|_| count > 0) {
+        if let Some(load) = &mut candidate.node_load {
             load.cpu_percent = 0;
         }
     }
+}
+
+/// Returns the computers that are reserved for the jobs of a queue, each with its holder.
+pub(super) fn held_computers(
+    active: &[ActiveReservation],
+    queue: &Queue,
+) -> impl Iterator<Item = (NodeId, NodeId)> {
+    active.iter().filter_map(|reservation| {
+        let ReservationTarget::Computer(node) = reservation.target else { return None };
+        admits(node, reservation.holder, queue).then_some((node, reservation.holder))
+    })
 }
 
 /// Returns `true` if the jobs of a queue may start on `node`, which `holder` has reserved.
@@ -69,53 +99,100 @@ fn admits(node: NodeId, holder: NodeId, queue: &Queue) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use covey_types::{ids::Name, job::JobSpec, time::Wall};
+    use covey_types::{job::JobSpec, time::Wall};
 
     use super::*;
-    use crate::balancer::{ApplyContext, Dispatcher, JobClass, LoadLimits, NewTask, TaskCommand};
+    use crate::balancer::{
+        AloneRule, ApplyContext, Dispatcher, JobClass, LoadLimits, NewTask, TaskCommand,
+    };
 
     const STUDIO: NodeId = NodeId([1; 32]);
     const HOLDER: NodeId = NodeId([2; 32]);
     const RIVAL: NodeId = NodeId([3; 32]);
+    const RESERVED: [ActiveReservation; 1] = [ActiveReservation {
+        target: ReservationTarget::Computer(STUDIO),
+        holder: HOLDER,
+        end: Wall(1),
+    }];
 
     #[test]
     fn holder_gets_all_slots_beside_running_jobs_and_rivals_wait_for_the_end() {
-        let target = ReservationTarget::Computer(STUDIO);
-        let reserved = [ActiveReservation { target, holder: HOLDER, end: Wall(1) }];
         let mut tasks = Tasks::default();
         submit_three(&mut tasks, RIVAL, 0);
         assert_eq!(assign(&mut tasks, &[], 2), [1, 2]);
 
         submit_three(&mut tasks, HOLDER, 0);
-        assert_eq!(assign(&mut tasks, &reserved, 2), [4, 5]);
+        assert_eq!(assign(&mut tasks, &RESERVED, 2), [4, 5]);
         submit_three(&mut tasks, STUDIO, 0);
-        assert_eq!(assign(&mut tasks, &reserved, 99), [6], "free slots are not for rivals");
+        assert_eq!(assign(&mut tasks, &RESERVED, 99), [6], "free slots are not for rivals");
         submit_three(&mut tasks, STUDIO, 1);
-        assert_eq!(assign(&mut tasks, &reserved, 99), [10, 11, 12], "running jobs can finish");
+        assert_eq!(assign(&mut tasks, &RESERVED, 99), [10, 11, 12], "running jobs can finish");
 
         assert_eq!(assign(&mut tasks, &[], 99), [3, 7, 8, 9]);
     }
 
+    #[test]
+    fn jobs_of_the_holder_fill_the_reserved_computer_first() {
+        for (slots, expected) in [(9, 6), (4, 4)] {
+            let mut tasks = Tasks::default();
+            submit_three(&mut tasks, HOLDER, 0);
+            submit_three(&mut tasks, HOLDER, 0);
+
+            let started = assign_among(&mut tasks, &RESERVED, slots, &[HOLDER, RIVAL, STUDIO]);
+
+            assert_eq!((started.len(), tasks.job_users(STUDIO, &RESERVED).len()), (6, expected));
+        }
+    }
+
+    #[test]
+    fn schedule_of_a_rival_runs_and_counts_for_the_rival() {
+        let mut tasks = Tasks::default();
+        submit_class(&mut tasks, RIVAL, JobClass::Scheduled(AloneRule::Run));
+        submit_three(&mut tasks, STUDIO, 1);
+
+        assign(&mut tasks, &RESERVED, 99);
+
+        let users = tasks.job_users(STUDIO, &RESERVED);
+        assert_eq!([users[&1], users[&4]], [RIVAL, HOLDER]);
+    }
+
     fn submit_three(tasks: &mut Tasks, by: NodeId, level: usize) {
-        let job = NewTask::job_of_class(&JobSpec::default(), by, JobClass::Level(level)).unwrap();
+        submit_class(tasks, by, JobClass::Level(level));
+    }
+
+    fn submit_class(tasks: &mut Tasks, by: NodeId, class: JobClass) {
+        let job = NewTask::job_of_class(&JobSpec::default(), by, class).unwrap();
         let context = ApplyContext { clock: 1, by, at: Wall(1) };
         tasks.apply(context, TaskCommand::Submit(vec![job; 3]), &mut Vec::new()).unwrap();
     }
 
     /// Runs a round with `STUDIO` as the only computer, and returns the jobs that start.
     fn assign(tasks: &mut Tasks, active: &[ActiveReservation], slots: u32) -> Vec<u64> {
-        let studio = TaskCandidate {
-            agent: Name::from_node_id(STUDIO),
-            node: STUDIO,
+        assign_among(tasks, active, slots, &[STUDIO])
+    }
+
+    fn assign_among(
+        tasks: &mut Tasks,
+        active: &[ActiveReservation],
+        slots: u32,
+        nodes: &[NodeId],
+    ) -> Vec<u64> {
+        let candidate = |node: &NodeId| TaskCandidate {
+            agent: Name::from_node_id(*node),
+            node: *node,
             extra_capabilities: 0,
             node_load: None,
             ask: None,
             concurrency: Some(slots),
         };
-        let queues = tasks.open_queues().map(|(queue, _)| (queue.clone(), vec![studio.clone()]));
+        let queues = tasks
+            .open_queues()
+            .map(|(queue, _)| (queue.clone(), nodes.iter().map(candidate).collect()));
         let mut candidates = queues.collect();
         tasks.apply_reservations(active, &mut candidates);
-        let round = Dispatcher::new(7).round(tasks, 1, &candidates, LoadLimits::default());
+        let mut dispatcher = Dispatcher::new(7);
+        dispatcher.set_reservations(active.to_vec());
+        let round = dispatcher.round(tasks, 1, &candidates, LoadLimits::default());
         let mut started: Vec<u64> = round.choices.iter().map(|choice| choice.task).collect();
         let context = ApplyContext { clock: 1, by: STUDIO, at: Wall(1) };
         let command = TaskCommand::Assign { choices: round.choices, max_in_flight: 1 };

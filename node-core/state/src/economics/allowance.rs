@@ -1,5 +1,8 @@
 //! Allowances: credits that an account is issued at regular intervals.
 //!
+//! The user of every node gets a default allowance, which begins with the first bid or reservation.
+//! A cluster that uses neither thus has an empty ledger.
+//!
 //! Intervals are by the Raft clock, so no wrong wall clock issues credits.
 
 use std::{collections::BTreeMap, time::Duration};
@@ -13,7 +16,8 @@ use crate::economics::{
     ledger::{LedgerCommand, LedgerError},
 };
 
-/// Replicated state: the allowance of each account that has one.
+/// Replicated state: the allowance of each account that has one. An ended allowance of a user
+/// stays with an amount of zero, so that the default does not replace it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Allowances(BTreeMap<Account, Allowance>);
 
@@ -33,6 +37,8 @@ pub enum AllowanceCommand {
     Set { to: Account, amount: Credits, interval: Duration },
     /// Pays an allowance if the payment is due; proposed by the steward.
     Pay { to: Account },
+    /// Begins the default allowance of the proposing node's user, unless that user ever had one.
+    Begin,
 }
 
 /// Allowance, for display.
@@ -42,8 +48,8 @@ pub struct AllowanceView {
     pub amount: Credits,
     /// Interval between two payments, in milliseconds.
     pub interval_ms: u64,
-    /// Time until the next payment, in milliseconds.
-    pub next_in_ms: u64,
+    /// Time until the next payment, in milliseconds; `None` if the first bid brings it.
+    pub next_in_ms: Option<u64>,
     /// Credits of the account, with its holds, beyond which the allowance adds none.
     pub limit: Credits,
 }
@@ -54,6 +60,10 @@ impl Allowances {
     /// Number of payments that an account can save up. Without a limit, a member that was away for
     /// months would win every auction for weeks.
     pub const MAX_SAVED: u64 = 3;
+    /// Credits of the default allowance: enough for a few contested evenings.
+    const DEFAULT_AMOUNT: u64 = 100;
+    /// Interval of the default allowance.
+    const DEFAULT_INTERVAL: Duration = Duration::from_hours(7 * 24);
     /// Minimum interval between two payments.
     const MIN_INTERVAL: Duration = Duration::from_mins(1);
     /// Maximum interval between two payments.
@@ -61,23 +71,30 @@ impl Allowances {
 
     /// Returns the Raft clock of the next payment to each account, in nanoseconds.
     pub fn schedule(&self) -> impl Iterator<Item = (u64, &Account)> {
-        self.0.iter().map(|(account, allowance)| (allowance.next, account))
+        let running = self.0.iter().filter(|(_, allowance)| !allowance.amount.is_zero());
+        running.map(|(account, allowance)| (allowance.next, account))
     }
 
-    /// Returns all allowances for display at `clock`.
+    /// Returns all allowances for display at `clock`, with those that `users` have yet to begin.
     #[must_use]
-    pub fn views(&self, clock: u64) -> Vec<AllowanceView> {
+    pub fn views(&self, clock: u64, users: &[Account]) -> Vec<AllowanceView> {
+        let default = Allowance::default_at(clock);
+        let pending = users.iter().filter(|user| !self.contains(user)).map(|user| (user, &default));
         let view = |(account, allowance): (&Account, &Allowance)| AllowanceView {
             account: account.clone(),
             amount: allowance.amount,
             interval_ms: allowance.interval.saturating_millis(),
-            next_in_ms: allowance.next.saturating_sub(clock) / 1_000_000,
+            next_in_ms: self
+                .contains(account)
+                .then(|| allowance.next.saturating_sub(clock) / 1_000_000),
             limit: allowance.limit(),
         };
-        self.0.iter().map(view).collect()
+        self.0.iter().chain(pending).map(view).filter(|view| !view.amount.is_zero()).collect()
     }
 
-    pub(super) fn contains(&self, account: &Account) -> bool {
+    /// Returns `true` if an account has an allowance, or is a user whose allowance was ended.
+    #[must_use]
+    pub fn contains(&self, account: &Account) -> bool {
         self.0.contains_key(account)
     }
 
@@ -94,12 +111,25 @@ impl Allowances {
         events: &mut Vec<EventKind>,
     ) -> Result<(), LedgerError> {
         match command {
-            AllowanceCommand::Set { to, amount, .. } if amount.is_zero() => self.remove(&to),
+            AllowanceCommand::Begin => {
+                let to = Account::Owner(origin.by);
+                if !self.contains(&to) {
+                    let allowance = Allowance::default_at(origin.clock);
+                    self.check(&to, allowance.interval)?;
+                    allowance.pay(ledger, origin, &to, events)?;
+                    self.0.insert(to, allowance);
+                }
+            }
+            AllowanceCommand::Set { to: to @ Account::Agent(_), amount, .. }
+                if amount.is_zero() =>
+            {
+                self.remove(&to);
+            }
             AllowanceCommand::Set { to, amount, interval } => {
                 self.check(&to, interval)?;
                 let next = origin.clock.saturating_add(interval.saturating_nanos());
                 let mut allowance = Allowance { amount, interval, next };
-                match self.0.get(&to) {
+                match self.0.get(&to).filter(|previous| !previous.amount.is_zero()) {
                     Some(previous) => allowance.next = next.min(previous.next),
                     None => allowance.pay(ledger, origin, &to, events)?,
                 }
@@ -134,6 +164,13 @@ impl Allowances {
 }
 
 impl Allowance {
+    /// Returns the default allowance that begins at `clock`.
+    fn default_at(clock: u64) -> Self {
+        let amount = Credits::new(Allowances::DEFAULT_AMOUNT).unwrap_or_default();
+        let interval = Allowances::DEFAULT_INTERVAL;
+        Self { amount, interval, next: clock.saturating_add(interval.saturating_nanos()) }
+    }
+
     fn limit(&self) -> Credits {
         Credits::new(self.amount.get().saturating_mul(Allowances::MAX_SAVED))
             .unwrap_or(Credits::MAX)

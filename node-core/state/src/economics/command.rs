@@ -43,9 +43,9 @@ impl EconomicsCommand {
             Self::Ledger(ledger::LedgerCommand::Issue { .. })
             | Self::Allowance(AllowanceCommand::Set { .. }) => Role::Admin,
             Self::Close { .. }
-            | Self::Reservation(ReservationCommand::Offer(_) | ReservationCommand::Cancel { .. }) => {
-                Role::Operator
-            }
+            | Self::Reservation(
+                ReservationCommand::Reserve(_) | ReservationCommand::Cancel { .. },
+            ) => Role::Operator,
             Self::Ledger(_) | Self::Auction(_) | Self::Reservation(_) | Self::Allowance(_) => {
                 Role::Worker
             }
@@ -88,8 +88,8 @@ pub enum EconomicsResponse {
     Ledger(ledger::LedgerResponse),
     /// Auction response.
     Auction(auction::AuctionResponse),
-    /// Numbers of the offered reservations, and of their auctions.
-    Reservations(Vec<u64>),
+    /// Numbers of the user's reservations in the requested span, and of the open auctions there.
+    Reserved { reservations: Vec<u64>, auctions: Vec<u64> },
     /// The change of a reservation or an allowance was recorded.
     Recorded,
 }

@@ -5,7 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::economics::{
     Auctions, EconomicsCommand, EconomicsResponse, EconomicsResult, Ledger, ProposalOrigin,
-    allowance::Allowances, ledger, reservation::Reservations,
+    allowance::Allowances,
+    ledger,
+    reservation::{Reservations, Transaction},
 };
 
 /// Replicated state: ledger, auctions, reservations and allowances.
@@ -39,17 +41,16 @@ impl Economics {
                 let number = command.auction();
                 let response = self.auctions.apply(&mut self.ledger, origin, command, events)?;
                 if let Some(number) = number {
-                    self.reservations.follow_auction(&self.auctions, &self.ledger, origin, number);
+                    let Self { auctions, ledger, reservations, .. } = self;
+                    let mut transaction = Transaction { auctions, ledger, origin, events };
+                    reservations.follow_auction(&mut transaction, number);
                 }
                 Ok(EconomicsResponse::Auction(response))
             }
-            EconomicsCommand::Reservation(command) => self.reservations.apply(
-                &mut self.auctions,
-                &mut self.ledger,
-                origin,
-                command,
-                events,
-            ),
+            EconomicsCommand::Reservation(command) => {
+                let Self { auctions, ledger, reservations, .. } = self;
+                reservations.apply(&mut Transaction { auctions, ledger, origin, events }, command)
+            }
             EconomicsCommand::Allowance(command) => {
                 self.allowances.apply(&mut self.ledger, origin, command, events)?;
                 Ok(EconomicsResponse::Recorded)

@@ -1,6 +1,9 @@
 //! Commands of questions to people, and their responses.
 
-use covey_types::{certificate::Role, ids::NodeId};
+use covey_types::{
+    certificate::Role,
+    ids::{Name, NodeId},
+};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -19,6 +22,9 @@ pub enum QuestionCommand {
         role: Role,
         /// Answer as JSON.
         answer: String,
+        /// Paired device on which the person answered.
+        #[serde(default)]
+        device: Option<Name>,
     },
     /// Ends a question whose deadline has passed.
     Expire { question: u64 },

@@ -46,7 +46,7 @@ impl Questions {
     ) -> Result<QuestionResponse, QuestionError> {
         match command {
             QuestionCommand::Ask(plan) => self.ask(context, *plan, events),
-            QuestionCommand::Answer { question, role, answer } => {
+            QuestionCommand::Answer { question, role, answer, device } => {
                 let open_question = self.find_open(question)?;
                 if !open_question.plan.is_for(context.by, role) {
                     return Err(QuestionError::NotAddressed { question });
@@ -57,7 +57,7 @@ impl Questions {
                 if !open_question.plan.accepts(&answer) {
                     return Err(QuestionError::WrongForm { question });
                 }
-                self.end(question, QuestionEnd::Answered { by: context.by, answer }, events)
+                self.end(question, QuestionEnd::Answered { by: context.by, answer, device }, events)
             }
             QuestionCommand::Expire { question } => {
                 if context.clock < self.find_open(question)?.deadline {

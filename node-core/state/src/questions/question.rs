@@ -35,6 +35,9 @@ pub struct QuestionPlan {
     /// HTTP URL of a page that people open before they answer; deleted when the question ends.
     #[serde(default)]
     pub link: Option<String>,
+    /// Session that awaits the answer; `None` for a question on its own.
+    #[serde(default)]
+    pub session: Option<u64>,
 }
 
 /// Form of an answer.
@@ -76,6 +79,9 @@ pub enum QuestionEnd {
         by: NodeId,
         /// Answer as JSON.
         answer: String,
+        /// Paired device on which the person answered.
+        #[serde(default)]
+        device: Option<Name>,
     },
     /// The deadline passed: the default answer counts, if there is one.
     Expired,

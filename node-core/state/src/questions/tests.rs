@@ -63,7 +63,11 @@ fn first_answer_before_the_deadline_counts_for_every_seed() {
             } else {
                 let result = log.answer(by, question, answer);
                 assert_eq!(result.is_ok(), first_end.is_none() && !is_late, "seed {seed}");
-                result.map(|_| QuestionEnd::Answered { by, answer: answer.to_owned() })
+                result.map(|_| QuestionEnd::Answered {
+                    by,
+                    answer: answer.to_owned(),
+                    device: None,
+                })
             };
             first_end = first_end.or(result.ok());
         }
@@ -116,8 +120,12 @@ fn only_addressed_people_answer_and_only_in_the_requested_form() {
         default: None,
         ..plan()
     });
-    let answer_as_worker =
-        QuestionCommand::Answer { question, role: Role::Worker, answer: "\"red\"".into() };
+    let answer_as_worker = QuestionCommand::Answer {
+        question,
+        role: Role::Worker,
+        answer: "\"red\"".into(),
+        device: None,
+    };
 
     let not_addressed = QuestionError::NotAddressed { question };
     assert_eq!(log.answer(KITCHEN, question, "\"red\""), Err(not_addressed.clone().into()));
@@ -218,7 +226,10 @@ impl Log {
     /// Answers with the role that the question requires, as nodes do.
     fn answer(&mut self, by: NodeId, question: u64, answer: &str) -> ApplyResult {
         let role = self.question(question).plan.role;
-        self.apply(by, QuestionCommand::Answer { question, role, answer: answer.to_owned() })
+        self.apply(
+            by,
+            QuestionCommand::Answer { question, role, answer: answer.to_owned(), device: None },
+        )
     }
 
     fn question(&self, question: u64) -> &PersonQuestion {
@@ -250,5 +261,6 @@ fn plan() -> QuestionPlan {
         default: Some("false".to_owned()),
         details: None,
         link: None,
+        session: None,
     }
 }

@@ -36,6 +36,10 @@ pub struct OpenQuestionView {
     pub agent: Option<Name>,
     /// Time of the question, by the clock of the node that asks.
     pub at: Wall,
+    /// Session that awaits the answer; `None` for a question on its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub session: Option<u64>,
 }
 
 /// Question to people.
@@ -50,7 +54,7 @@ pub struct QuestionView {
     pub by: NodeId,
     /// Time of the question, by the clock of that node.
     pub at: Wall,
-    /// Deadline, by the same clock.
+    /// Deadline. That of an open question moves by the time in which nobody could answer.
     pub deadline: Wall,
     /// Least role of the nodes whose users may answer.
     pub role: Role,
@@ -65,6 +69,10 @@ pub struct QuestionView {
     pub answer: Option<Value>,
     /// Node of the person that answered.
     pub answered_by: Option<NodeId>,
+    /// Device, paired with that node, on which the person answered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional, as = "Option<String>")]
+    pub answered_on: Option<Name>,
     /// Long text to read before answering; only while the question is open.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
@@ -73,11 +81,21 @@ pub struct QuestionView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub link: Option<String>,
+    /// Session that awaits the answer; `None` for a question on its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub session: Option<u64>,
 }
 
 impl From<&PersonQuestion> for OpenQuestionView {
     fn from(PersonQuestion { id, plan, at, .. }: &PersonQuestion) -> Self {
-        Self { id: *id, text: Excerpt::new(&plan.text), agent: plan.agent.clone(), at: *at }
+        Self {
+            id: *id,
+            text: Excerpt::new(&plan.text),
+            agent: plan.agent.clone(),
+            at: *at,
+            session: plan.session,
+        }
     }
 }
 
@@ -91,6 +109,11 @@ impl From<&PersonQuestion> for QuestionView {
             Some(QuestionEnd::Expired) => (QuestionState::Expired, None),
             Some(QuestionEnd::Withdrawn) => (QuestionState::Withdrawn, None),
         };
+        let answered_on = match end {
+            Some(QuestionEnd::Answered { device, .. }) => device.clone(),
+            Some(QuestionEnd::Expired | QuestionEnd::Withdrawn) | None => None,
+        };
+
         Self {
             id: *id,
             text: plan.text.clone(),
@@ -105,8 +128,10 @@ impl From<&PersonQuestion> for QuestionView {
             state,
             answer: question.answer().and_then(parse),
             answered_by,
+            answered_on,
             details: plan.details.clone(),
             link: plan.link.clone(),
+            session: plan.session,
         }
     }
 }

@@ -11,6 +11,7 @@ use crate::sessions::{
     ParticipantFailure, ParticipantResponse, ParticipantState, Session, SessionContext, SessionEnd,
     SessionError, SessionOptions, SessionPlan,
     protocol::{self, ParticipantTable, RunResult, RunStep},
+    turnout::Turnout,
 };
 
 const NANOS_PER_MS: u64 = 1_000_000;
@@ -24,6 +25,7 @@ pub(super) struct SubmittedAnswer<'a> {
 
 impl Session {
     pub(super) fn begin(
+        id: u64,
         context: SessionContext,
         mut plan: SessionPlan,
         history: &super::ParticipantHistory,
@@ -36,7 +38,7 @@ impl Session {
         }
         let options = SessionOptions::new(description.options, &plan.options)?;
         let agents: Vec<Name> = plan.participants.iter().map(|(name, _)| name.clone()).collect();
-        let table = ParticipantTable { agents: &agents, history, domain: &plan.domain };
+        let table = ParticipantTable { agents: &agents, history, plan: &plan };
         let run = (description.begin)(&options, &table)?;
         plan.options.clone_from(options.texts());
         plan.quorum_percent = Some(plan.quorum_percent.unwrap_or(description.quorum));
@@ -47,7 +49,7 @@ impl Session {
             answered: false,
         });
         let mut session = Self {
-            id: context.revision,
+            id,
             version: description.version,
             by: context.actor,
             at: context.at,
@@ -94,27 +96,6 @@ impl Session {
             self.end.is_none() && participant.state == ParticipantState::Awaited
         };
         self.participants.iter().filter(is_awaited)
-    }
-
-    /// Returns the number of participants that must respond for a result.
-    #[must_use]
-    pub fn quorum(&self) -> usize {
-        let percent = usize::from(self.plan.quorum_percent.unwrap_or_default());
-        (self.participants.len() * percent).div_ceil(100)
-    }
-
-    /// Returns the number of participants that have answered.
-    #[must_use]
-    pub fn answered(&self) -> usize {
-        self.participants.iter().filter(|participant| participant.answered).count()
-    }
-
-    /// Returns the number of participants that have answered, or are asked in this round.
-    fn asked_count(&self) -> usize {
-        let is_asked = |participant: &&Participant| {
-            participant.answered || participant.state != ParticipantState::Idle
-        };
-        self.participants.iter().filter(is_asked).count()
     }
 
     /// Returns the maximum length of a response in bytes.
@@ -321,9 +302,9 @@ impl Session {
             return false;
         }
         self.step = context.revision;
-        let has_answered = participant.answered;
+        let is_replaceable = !participant.answered && !self.plan.is_person(agent);
         let in_time = context.clock < self.deadline;
-        let spare = (self.plan.on_failure == FailurePolicy::Replace && !has_answered && in_time)
+        let spare = (self.plan.on_failure == FailurePolicy::Replace && is_replaceable && in_time)
             .then(|| self.spares.pop_front())
             .flatten();
         match &spare {
@@ -339,7 +320,10 @@ impl Session {
                 context,
                 JournalEvent::Replaced { agent: agent.clone(), by: spare },
             );
-            self.set_round_deadline(context);
+            // The open question of a person states the deadline, which therefore stays.
+            if !self.has_person_in(ParticipantState::Awaited) {
+                self.set_round_deadline(context);
+            }
             self.charge_messages(context, 1);
         } else if self.plan.on_failure == FailurePolicy::Abort {
             self.finish(context, SessionEnd::Aborted { agent: agent.clone(), failure });
@@ -350,22 +334,13 @@ impl Session {
     /// Advances the session as far as possible without further responses.
     fn advance(&mut self, context: SessionContext) {
         while self.end.is_none() {
-            let participants = self.participants.iter().enumerate();
-            let awaited = participants
-                .filter(|(_, participant)| participant.state == ParticipantState::Awaited);
-            let awaited: Vec<usize> = awaited.map(|(index, _)| index).collect();
-            // A round may ask fewer participants than the quorum; it then needs all that were
-            // asked.
-            let quorate = self.answered() >= self.quorum().min(self.asked_count());
-            if awaited.is_empty() && !quorate {
-                let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
-                let have = count(self.answered());
-                let need = count(self.quorum());
-                return self.finish(context, SessionEnd::NoQuorum { have, need });
+            match self.turnout() {
+                Turnout::Pending => return,
+                Turnout::Missed(end) => return self.finish(context, end),
+                Turnout::Reached => {}
             }
-            if !quorate {
-                return;
-            }
+
+            let awaited = self.awaited_voters();
             match self.run.next(&awaited) {
                 RunStep::Wait => return,
                 RunStep::Ask if context.clock >= self.deadline => {

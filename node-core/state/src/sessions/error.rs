@@ -53,7 +53,7 @@ pub enum SessionError {
         max_ms: u64,
     },
     /// An option is invalid.
-    #[error("the option {option} is invalid: {problem}")]
+    #[error("check the option `{option}`: {problem}")]
     Option { option: String, problem: InvalidOption },
     /// The agent is not a participant.
     #[error("the agent {agent} is not a participant of session {session}")]
@@ -139,7 +139,7 @@ pub enum InvalidOption {
     #[error("no effect with the other options")]
     NoEffect,
     /// Required but missing.
-    #[error("required")]
+    #[error("it needs a value")]
     Missing,
     /// Too long.
     #[error("expected at most {max} bytes")]

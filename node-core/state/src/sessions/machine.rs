@@ -32,6 +32,9 @@ pub struct Sessions {
     step: u64,
     #[serde(default)]
     people: PersonTurns,
+    /// Id of the latest session.
+    #[serde(default)]
+    last: u64,
 }
 
 /// Revision, author and time of a command.
@@ -120,6 +123,12 @@ impl Sessions {
         self.running.get(&session).or_else(|| self.ended.get(&session))
     }
 
+    /// Returns `true` if the session was started, even if it is forgotten.
+    #[must_use]
+    pub fn was_started(&self, session: u64) -> bool {
+        session <= self.last
+    }
+
     /// Returns the running sessions by id.
     pub fn iter_running(&self) -> impl Iterator<Item = &Session> {
         self.running.values()
@@ -152,8 +161,11 @@ impl Sessions {
         if self.running.len() >= capacity {
             return Err(SessionError::TooManySessions { running: self.running.len(), capacity });
         }
-        let session = Session::begin(context, plan, &self.history)?;
-        let id = session.id;
+
+        let id = self.last + 1;
+        let session = Session::begin(id, context, plan, &self.history)?;
+        self.last = id;
+
         events.push(EventKind::SessionStarted {
             session: id,
             protocol: session.plan.protocol.clone(),
@@ -218,7 +230,10 @@ impl Sessions {
         let has_result = match &session.end {
             Some(SessionEnd::Finished { .. }) => true,
             Some(
-                SessionEnd::NoQuorum { .. } | SessionEnd::Expired | SessionEnd::Aborted { .. },
+                SessionEnd::NoQuorum { .. }
+                | SessionEnd::Unanswered
+                | SessionEnd::Expired
+                | SessionEnd::Aborted { .. },
             ) => false,
             Some(SessionEnd::OverBudget { .. } | SessionEnd::Cancelled { .. }) | None => return,
         };
@@ -266,7 +281,10 @@ fn session_event(session: &Session) -> Option<EventKind> {
         SessionEnd::NoQuorum { have, need } => {
             (SessionOutcome::NoQuorum, format!("{have} answered, and {need} are required"))
         }
-        SessionEnd::Aborted { agent, .. } => (SessionOutcome::Aborted, format!("{agent} failed")),
+        SessionEnd::Unanswered => (SessionOutcome::NoQuorum, session.result_text()),
+        SessionEnd::Aborted { agent, .. } => {
+            (SessionOutcome::Aborted, format!("{} failed", session.plan.label_of(agent)))
+        }
         SessionEnd::OverBudget { messages } => {
             (SessionOutcome::OverBudget, format!("it may take {messages} messages"))
         }

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use covey_types::{
     certificate::Role,
-    event::{EventKind, Excerpt},
+    event::EventKind,
     ids::{Epoch, Name},
 };
 use serde::{Deserialize, Serialize};
@@ -81,7 +81,9 @@ impl PersonTurns {
             self.0.keys().find_map(|id| Some((*id, questions.get(*id)?.end.as_ref()?)))?;
         let turn = self.0.remove(&question)?;
         let request = sessions.get(&turn.session).and_then(Session::request);
-        let answer = if let (QuestionEnd::Answered { by, answer }, Some(request)) = (end, request) {
+        let answer = if let (QuestionEnd::Answered { by, answer, .. }, Some(request)) =
+            (end, request)
+        {
             let response = response_of(&request, answer).to_string();
             ParticipantAnswer::Answered { epoch: Epoch(0), node: *by, response, signature: None }
         } else {
@@ -141,19 +143,15 @@ fn question_to(session: &Session, participant: &Name, clock: u64) -> Option<Ques
         return None;
     };
     let request = session.request()?;
-    let (id, subject) = (session.id, &session.plan.subject);
-    let title = Excerpt::new(subject.lines().next().unwrap_or_default());
-    let whole_subject = match session.plan.stored_subject {
-        Some(stored) => Some(format!(
-            "The subject has {} bytes. Read it on the page of session {id} before you answer.",
-            stored.bytes
-        )),
-        None => (title.as_str() != subject).then(|| subject.clone()),
-    };
-    let details: Vec<String> = whole_subject.into_iter().chain(request.material()).collect();
+
+    let subject = session.plan.subject.trim();
+    let (title, rest) = subject.split_once('\n').unwrap_or((subject, ""));
+    let rest = (!rest.is_empty()).then(|| rest.trim_start_matches('\n').to_owned());
+    let details: Vec<String> = rest.into_iter().chain(request.material()).collect();
+
     let remaining_ms = session.round_deadline.saturating_sub(clock) / 1_000_000;
     Some(QuestionPlan {
-        text: format!("Session {id}: {}", title.as_str()),
+        text: title.to_owned(),
         form: form_of(&request),
         agent: session.plan.requester.clone(),
         role: if node.is_some() { Role::Worker } else { Role::Operator },
@@ -162,6 +160,7 @@ fn question_to(session: &Session, participant: &Name, clock: u64) -> Option<Ques
         default: None,
         details: (!details.is_empty()).then(|| details.join("\n\n")),
         link: None,
+        session: Some(session.id),
     })
 }
 

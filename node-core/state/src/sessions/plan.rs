@@ -61,6 +61,18 @@ pub enum ParticipantKind {
     },
 }
 
+/// Returns the words for a participant: "the person at attic" for the person `person/attic`, and
+/// the name for a model or an agent.
+pub(super) fn participant_label(name: &Name, kind: Option<&ParticipantKind>) -> String {
+    match kind {
+        Some(ParticipantKind::Person { node: None }) => "a person".to_owned(),
+        Some(ParticipantKind::Person { node: Some(_) }) => {
+            format!("the person at {}", name.as_str().trim_start_matches("person/"))
+        }
+        Some(ParticipantKind::Model { .. }) | None => name.to_string(),
+    }
+}
+
 /// Long subject in the content store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct StoredSubject {
@@ -85,7 +97,7 @@ pub enum FailurePolicy {
     #[default]
     Continue,
     /// Replaces a participant that has never answered by the next substitute; without a substitute,
-    /// the session continues.
+    /// the session continues. A person is never replaced.
     Replace,
     /// Ends the session.
     Abort,
@@ -188,6 +200,11 @@ impl SessionPlan {
     #[must_use]
     pub fn is_model(&self, participant: &Name) -> bool {
         matches!(self.kinds.get(participant), Some(ParticipantKind::Model { .. }))
+    }
+
+    /// Returns the words for a participant in a sentence.
+    pub(super) fn label_of(&self, participant: &Name) -> String {
+        participant_label(participant, self.kinds.get(participant))
     }
 
     /// Validates the plan, apart from the options of the protocol.

@@ -21,6 +21,7 @@ use ts_rs::TS;
 pub use self::text::TextResult;
 use crate::sessions::{
     InvalidOption, ParticipantHistory, ProtocolOption, Session, SessionError, SessionOptions,
+    SessionPlan,
 };
 
 /// State machine of a protocol: asks questions, accepts responses, and computes a result.
@@ -64,7 +65,8 @@ pub(super) trait Protocol: Sized {
     /// [`InvalidOption`] if the response has the wrong format; nothing changes.
     fn accept_answer(&mut self, index: usize, answer: &str) -> Result<(), InvalidOption>;
 
-    /// Returns the next step. `awaited` lists the participants that may still answer in this round.
+    /// Returns the next step. `awaited` lists the participants that may still answer in this round,
+    /// without the advisers.
     ///
     /// The result is never [`RunStep::Wait`] if `awaited` is empty. After a `Wait`, the engine
     /// calls this method again when fewer participants are awaited.
@@ -79,6 +81,11 @@ pub(super) trait Protocol: Sized {
     /// Returns `true` if the response agreed with the result; `None` if the comparison has no
     /// meaning.
     fn matches_result(&self, index: usize) -> Option<bool>;
+
+    /// Returns `true` if the response of a participant is shown, but neither counted nor awaited.
+    fn is_adviser(&self, _index: usize) -> bool {
+        false
+    }
 }
 
 /// Participants and their records.
@@ -88,8 +95,24 @@ pub(super) struct ParticipantTable<'a> {
     pub(super) agents: &'a [Name],
     /// Records from earlier sessions.
     pub(super) history: &'a ParticipantHistory,
-    /// Field of knowledge.
-    pub(super) domain: &'a Name,
+    pub(super) plan: &'a SessionPlan,
+}
+
+impl ParticipantTable<'_> {
+    /// Returns the indices of the people.
+    fn people(&self) -> Vec<usize> {
+        let people = self.agents.iter().enumerate().filter(|(_, name)| self.plan.is_person(name));
+        people.map(|(index, _)| index).collect()
+    }
+
+    /// Returns the indices of the models and agents if people take part, and else none (K8).
+    fn advisers(&self) -> Vec<usize> {
+        let people = self.people();
+        if people.is_empty() {
+            return Vec::new();
+        }
+        (0..self.agents.len()).filter(|index| !people.contains(index)).collect()
+    }
 }
 
 /// Question of a round.
@@ -204,6 +227,10 @@ macro_rules! protocols {
 
             pub(super) fn matches_result(&self, index: usize) -> Option<bool> {
                 match self { $(Self::$name(run) => run.matches_result(index),)* }
+            }
+
+            pub(super) fn is_adviser(&self, index: usize) -> bool {
+                match self { $(Self::$name(run) => run.is_adviser(index),)* }
             }
         }
     };

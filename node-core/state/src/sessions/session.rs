@@ -17,7 +17,7 @@ use crate::sessions::{InvalidOption, Run, SessionFeedback, SessionPlan};
 /// State of a session.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Session {
-    /// Session id: revision of the command that started the session.
+    /// Number of the session in its cluster, from 1.
     pub id: u64,
     /// Configuration, including default options.
     pub plan: SessionPlan,
@@ -173,6 +173,8 @@ pub enum SessionEnd {
     Expired,
     /// A user cancelled the session.
     Cancelled { by: NodeId, reason: String },
+    /// A round asked people, and none of them answered.
+    Unanswered,
 }
 
 impl Session {

@@ -1,5 +1,6 @@
 //! Tests of sessions, which apply one log entry at a time.
 
+mod advisers;
 mod allocation;
 mod contract_net;
 mod engine;

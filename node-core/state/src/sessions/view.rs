@@ -12,7 +12,7 @@ use ts_rs::TS;
 use crate::sessions::{
     FailurePolicy, JournalEntry, JournalEvent, ParticipantKind, ParticipantState,
     ProtocolOptionKind, RunTally, Session, SessionEnd, SessionFeedback, SessionPriority,
-    TextResult, protocol::ProtocolDescription,
+    TextResult, plan::participant_label, protocol::ProtocolDescription,
 };
 
 /// State of a session.
@@ -46,8 +46,9 @@ pub struct SessionRow {
     pub state: SessionState,
     /// Purpose of the current round.
     pub phase: String,
+    /// Number of participants, without those that only advise people.
     pub participants: u32,
-    /// Number of participants that have answered.
+    /// Number of these participants that have answered.
     pub answered: u32,
     /// Node that started the session.
     pub by: NodeId,
@@ -55,7 +56,7 @@ pub struct SessionRow {
     pub at: Wall,
     /// Duration until the end, or until now, in milliseconds.
     pub elapsed_ms: u64,
-    /// Time until the deadline in milliseconds; 0 after the end.
+    /// Time left for the answers of the current round, in milliseconds; 0 after the end.
     pub remaining_ms: u64,
     /// Result in one sentence; empty while running.
     pub summary: String,
@@ -74,8 +75,6 @@ pub struct SessionView {
     pub options: BTreeMap<String, String>,
     /// Current round, from 1.
     pub round: u32,
-    /// Time until the deadline of the round in milliseconds; 0 after the end.
-    pub round_remaining_ms: u64,
     /// Reaction to a failed participant.
     pub on_failure: FailurePolicy,
     /// Unused substitutes.
@@ -119,6 +118,16 @@ pub struct ParticipantView {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub kind: Option<ParticipantKind>,
+    /// `true` if the response is advice for the people, and is not counted.
+    pub advises: bool,
+}
+
+impl ParticipantView {
+    /// Returns the words for the participant, such as "the person at attic".
+    #[must_use]
+    pub fn label(&self) -> String {
+        participant_label(&self.agent, self.kind.as_ref())
+    }
 }
 
 /// Journal entry.
@@ -203,7 +212,7 @@ impl Session {
             None => SessionState::Running,
             Some(SessionEnd::Finished { settled: true, .. }) => SessionState::Settled,
             Some(SessionEnd::Finished { settled: false, .. }) => SessionState::Unsettled,
-            Some(SessionEnd::NoQuorum { .. }) => SessionState::NoQuorum,
+            Some(SessionEnd::NoQuorum { .. } | SessionEnd::Unanswered) => SessionState::NoQuorum,
             Some(SessionEnd::Aborted { .. }) => SessionState::Aborted,
             Some(SessionEnd::OverBudget { .. }) => SessionState::OverBudget,
             Some(SessionEnd::Expired) => SessionState::Expired,
@@ -217,32 +226,28 @@ impl Session {
         let ended_at = self.end.as_ref().and_then(|_| self.journal.last()).map(|entry| entry.clock);
         let until = ended_at.unwrap_or(clock);
         let remaining_nanos =
-            if ended_at.is_some() { 0 } else { self.deadline.saturating_sub(clock) };
+            if ended_at.is_some() { 0 } else { self.round_deadline.saturating_sub(clock) };
         SessionRow {
             id: self.id,
             protocol: self.plan.protocol.clone(),
             subject: self.plan.subject.clone(),
             state: self.state(),
             phase: self.phase.clone(),
-            participants: count(self.participants.len()),
-            answered: count(self.answered()),
+            participants: self.voter_count(),
+            answered: self.answered(),
             by: self.by,
             at: self.at,
             elapsed_ms: until.saturating_sub(self.began) / 1_000_000,
             remaining_ms: remaining_nanos / 1_000_000,
             summary: self.result_text(),
             tags: self.plan.tags.clone(),
-            quorum: count(self.quorum()),
+            quorum: self.quorum(),
         }
     }
 
     /// Creates the detailed view at the cluster time `clock`.
     #[must_use]
     pub fn view(&self, clock: u64) -> SessionView {
-        let round_remaining_ms = match self.end {
-            Some(_) => 0,
-            None => self.round_deadline.saturating_sub(clock) / 1_000_000,
-        };
         let participants =
             self.participants.iter().enumerate().map(|(index, participant)| ParticipantView {
                 agent: participant.agent.clone(),
@@ -251,13 +256,13 @@ impl Session {
                 remark: self.run.participant_note(index),
                 assessed: self.assessed.get(&participant.agent).copied(),
                 kind: self.plan.kinds.get(&participant.agent).cloned(),
+                advises: self.run.is_adviser(index),
             });
         SessionView {
             row: self.row(clock),
             version: self.version,
             options: self.plan.options.clone(),
             round: self.round,
-            round_remaining_ms,
             on_failure: self.plan.on_failure,
             spares: self.spares.iter().cloned().collect(),
             messages: self.messages,
@@ -324,7 +329,10 @@ impl Session {
             Some(SessionEnd::NoQuorum { have, need }) => {
                 format!("too few answers: {have} answered, and {need} are required")
             }
-            Some(SessionEnd::Aborted { agent, failure }) => format!("aborted: {agent} {failure}"),
+            Some(SessionEnd::Unanswered) => "no person answered".to_owned(),
+            Some(SessionEnd::Aborted { agent, failure }) => {
+                format!("aborted: {} {failure}", self.plan.label_of(agent))
+            }
             Some(SessionEnd::OverBudget { messages }) => {
                 format!("stopped: it would have taken more than {messages} messages")
             }

@@ -43,6 +43,15 @@ impl AlertTargets {
 }
 
 impl AlertTarget {
+    /// Returns the host or the email address, which contain no credentials.
+    #[must_use]
+    pub fn label(&self) -> String {
+        match self {
+            Self::Webhook(url) | Self::Ntfy(url) => host_of(url).to_owned(),
+            Self::Mail(address) => address.clone(),
+        }
+    }
+
     /// Returns the destination for events and logs. A URL is cut down to its host, because the path
     /// of a webhook and the topic of ntfy are credentials.
     #[must_use]
@@ -87,10 +96,15 @@ fn is_url(text: &str) -> bool {
 
 /// Returns scheme and host of a URL, without a password.
 fn without_path(url: &str) -> String {
-    let (scheme, rest) = url.split_once("://").unwrap_or_default();
+    let (scheme, _) = url.split_once("://").unwrap_or_default();
+    format!("{scheme}://{}/…", host_of(url))
+}
+
+/// Returns the host of a URL, with its port.
+fn host_of(url: &str) -> &str {
+    let (_, rest) = url.split_once("://").unwrap_or_default();
     let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
-    let host = authority.rsplit('@').next().unwrap_or_default();
-    format!("{scheme}://{host}/…")
+    authority.rsplit('@').next().unwrap_or_default()
 }
 
 /// Returns `true` for a single email address.

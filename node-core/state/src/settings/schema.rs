@@ -90,44 +90,44 @@ macro_rules! schema {
 schema! {
     alert_after: Duration = Duration::from_secs(30), "alerts.after" Node
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(1) }
-        Alerts "Delay before an alert"
-        "Time that a value must be beyond its limit before an alert is raised.";
+        Alerts "Delay before a notification"
+        "Time that a problem must last, or a value be beyond its limit, before you are notified.";
     alert_clear_after: Duration = Duration::from_secs(30), "alerts.clear_after" Node
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(1) }
         Alerts "Delay before the all-clear"
-        "Time that a value must be normal again before its alert ends.";
+        "Time that a problem must be gone before it counts as over.";
     alert_clock_skew: Duration = Duration::from_secs(2), "alerts.clock_skew" Node
         Duration { min: Duration::from_millis(100), max: Duration::from_hours(1) }
         Alerts "Clocks differ"
-        "Alert if the clocks of two computers differ by more than this.";
+        "Report a problem if the clocks of two computers differ by more than this.";
     alert_cpu: u32 = 85, "alerts.cpu" Node
         Count { min: 0, max: 100, unit: "%" }
         Alerts "High CPU"
-        "Alert above this CPU usage of a computer; 0 turns it off.";
+        "A problem above this CPU usage of a computer; 0 turns it off.";
     alert_disk: u32 = 90, "alerts.disk" Node
         Count { min: 0, max: 100, unit: "%" }
         Alerts "Disk almost full"
-        "Alert above this usage of the disk with Covey's data; 0 turns it off.";
+        "A problem above this usage of the disk with Covey's data; 0 turns it off.";
     alert_errors: u32 = 10, "alerts.errors" Node
         Count { min: 0, max: 100, unit: "%" }
         Alerts "Many errors"
-        "Alert above this share of failed calls of an agent within a minute; 0 turns it off.";
+        "A problem above this share of failed calls of an agent within a minute; 0 turns it off.";
     alert_mailbox: u32 = 80, "alerts.mailbox" Node
         Count { min: 0, max: 100, unit: "%" }
         Alerts "Messages pile up"
-        "Alert above this fill level of an agent's queue of messages; 0 turns it off.";
+        "A problem above this fill level of an agent's queue of messages; 0 turns it off.";
     alert_margin: u32 = 10, "alerts.margin" Node
         Count { min: 1, max: 90, unit: "%" }
         Alerts "Margin of the all-clear"
-        "Distance below the threshold at which an alert clears.";
+        "Distance below the threshold at which a problem ends.";
     alert_memory: u32 = 90, "alerts.memory" Node
         Count { min: 0, max: 100, unit: "%" }
         Alerts "Memory almost full"
-        "Alert above this memory usage of a computer; 0 turns it off.";
+        "A problem above this memory usage of a computer; 0 turns it off.";
     alert_node_lost: Duration = Duration::from_secs(10), "alerts.node_lost" Cluster
         Duration { min: Duration::from_secs(1), max: Duration::from_hours(1) }
         Alerts "Computer lost"
-        "Alert if a computer is unreachable for this long without having been shut down.";
+        "Notify if a computer is unreachable for this long without having been shut down.";
     alert_targets: AlertTargets = AlertTargets::NONE, "alerts.notify" Cluster
         AlertTargets {}
         Notifications "Addresses for notifications"
@@ -135,11 +135,11 @@ schema! {
     alert_restarts: u32 = 3, "alerts.restarts" Node
         Count { min: 0, max: 1_000, unit: "crashes" }
         Alerts "Repeated crashes"
-        "Alert at this number of crashes of an agent within five minutes; 0 turns it off.";
+        "A problem at this number of crashes of an agent within five minutes; 0 turns it off.";
     alert_rules: MetricRules = MetricRules::NONE, "alerts.rules" Cluster
         AlertRules {}
-        Alerts "Your own alert rules"
-        "Further alert rules: `late: agent worker queue > 100 for 30s`, separated by semicolons.";
+        Alerts "Your own rules"
+        "Further limits: `late: agent worker queue > 100 for 30s`, separated by semicolons.";
     mail_server: MailServer = MailServer::NONE, "alerts.smtp" Cluster
         MailServer {}
         Notifications "Mail server"
@@ -250,7 +250,7 @@ schema! {
         "Servers and hosted APIs that get the requests for their models, unless they are busy.";
     monitor_exclude: Names = Names::NONE, "monitor.exclude" Node
         Names {}
-        Alerts "Agents without alerts"
+        Alerts "Agents that are not measured"
         "Agents that are not measured, separated by commas; shop/* stands for all agents in shop.";
     max_agents: u32 = NodeSummary::MAX_AGENTS, "placement.max_agents" Node
         Count { min: 0, max: NodeSummary::MAX_AGENTS, unit: "agents" }

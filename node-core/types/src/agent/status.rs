@@ -33,6 +33,9 @@ pub struct AgentStatus {
     /// Time for which the containers of a stack run without their node.
     #[serde(default)]
     pub lease: StackLease,
+    /// Time of `last_exit`.
+    #[serde(default)]
+    pub last_exit_at: Option<Wall>,
 }
 
 /// Phase of an agent instance on its node.

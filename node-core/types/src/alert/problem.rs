@@ -156,6 +156,10 @@ kinds! {
     UpdateAvailable "update_available" Notice;
     /// Automatic updates wait for consent to a mount that no rollback restores.
     UpdatesPaused "updates_paused" Warning;
+    /// Another user leads the auction for time that is reserved.
+    ReservationContested "reservation_contested" Warning;
+    /// A receiver of notifications does not accept them.
+    NotificationsFailing "notifications_failing" Warning;
 }
 
 impl ProblemKind {
@@ -171,10 +175,8 @@ impl ProblemKind {
             Self::AgentFailed | Self::AgentRestarting | Self::AgentUnhealthy => {
                 Some(AlertRule::Restarts)
             }
-            // Other alerts cover these kinds: the remaining members report a node that is cut off,
-            // a member reports the fault of its own disk, and a threshold belongs to an alert
-            // already.
-            Self::CutOff | Self::NodeDisk | Self::Threshold => None,
+            // A member reports the fault of its own disk, and each threshold has its own rule.
+            Self::NodeDisk | Self::Threshold => None,
             _ => Some(AlertRule::Problem(self)),
         }
     }

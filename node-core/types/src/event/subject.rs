@@ -56,11 +56,10 @@ impl EventKind {
             | Self::Reported(AppEvent { source: Some(name), .. }) => {
                 Some(Subject::Agent(name.clone()))
             }
-            Self::AlertRaised { subject, .. }
-            | Self::AlertCleared { subject, .. }
-            | Self::AlertMuted { subject, .. }
-            | Self::AlertUnmuted { subject, .. }
-            | Self::AlertAcknowledged { subject, .. } => Some(subject.clone()),
+            Self::ProblemOpened { subject, .. }
+            | Self::ProblemEnded { subject, .. }
+            | Self::ProblemDismissed { subject, .. }
+            | Self::ProblemRestored { subject, .. } => Some(subject.clone()),
             _ => None,
         }
     }
@@ -93,7 +92,8 @@ impl EventKind {
             | Self::StateRestored { snapshot_node: node, .. }
             | Self::StateLost { snapshot_node: node, .. } => node.to_string(),
             // Each alert has separate episodes.
-            Self::AlertRaised { rule, subject, .. } | Self::AlertCleared { rule, subject, .. } => {
+            Self::ProblemOpened { rule, subject, .. }
+            | Self::ProblemEnded { rule, subject, .. } => {
                 format!("{rule:?} {subject:?}")
             }
             _ => return None,

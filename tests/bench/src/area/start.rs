@@ -4,7 +4,15 @@
 //! the virtual display shows more of its window than a background. `idle_pss_app` is the
 //! proportional set size of the app and the processes of its page.
 
-use std::time::Duration;
+use std::{
+    process::Stdio,
+    time::{Duration, Instant},
+};
+
+use tokio::{
+    io::{AsyncBufReadExt as _, BufReader},
+    process::Command,
+};
 
 use super::RUNS;
 use crate::{
@@ -13,7 +21,7 @@ use crate::{
     machine,
     node::{Node, NodeNetwork},
     script::{self, FigureSpec},
-    site::{Discovery, Site},
+    site::{self, Discovery, Site},
 };
 
 /// Time after which a started node counts as idle.
@@ -43,5 +51,30 @@ pub(super) async fn measure(report: &mut Report) -> Result<(), BenchError> {
     let resident: Vec<f64> = resident.collect::<Result<_, BenchError>>()?;
     report.median("idle_rss_node", "MiB", &resident);
     drop(nodes);
+
+    let mut demo_times = Vec::new();
+    for _ in 0..RUNS {
+        demo_times.push(machine::ms(time_demo(&site).await?));
+    }
+    report.median("demo_ready", "ms", &demo_times);
+
     script::measure(report, &SESSION_BUS_WRAPPER, "window", &WINDOW_FIGURES).await
+}
+
+/// Returns the time until `covey demo` prints its address: guest book, vote and auction are ready.
+async fn time_demo(site: &Site) -> Result<Duration, BenchError> {
+    let mut command = Command::new(site::covey()?);
+    command.args(["--json", "demo", "--attached"]).env("TMPDIR", site.path());
+    command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::null());
+    let ended = || BenchError::Ended { node: "the demo".to_owned() };
+
+    let started_at = Instant::now();
+    let mut demo = command.spawn().map_err(BenchError::io("start the demo"))?;
+    let mut lines = BufReader::new(demo.stdout.take().ok_or_else(ended)?).lines();
+    lines.next_line().await.map_err(BenchError::io("read the address"))?;
+    let duration = started_at.elapsed();
+
+    // `wait` closes the input of the demo, which ends it.
+    let status = demo.wait().await.map_err(BenchError::io("end the demo"))?;
+    status.success().then_some(duration).ok_or_else(ended)
 }

@@ -2,7 +2,7 @@
 
 use covey_core::{
     message::{LobbyAnswer, LobbyRequest, Message, Publication},
-    monitor::NodeMinute,
+    monitor::MetricRecord,
     records::{
         LocalVariable, NodeRecord, NodeRecordKey, Profile, SharedKey, SharedValue, Snapshot,
     },
@@ -30,7 +30,7 @@ pub const PARSERS: &[Parser] = &[
     Parser::wire::<Snapshot>("agent-snapshot"),
     Parser::wire::<LocalVariable>("variable"),
     Parser::wire::<Catalog>("catalog"),
-    Parser::wire::<NodeMinute>("minute"),
+    Parser::wire::<MetricRecord>("metric_record"),
     // The generator sees only the bytes of an open enum, so these seeds come from `corpus.txt`.
     Parser::new("record-key", wire_round_trip::<NodeRecordKey>, || stored("presence_key")),
     Parser::new("record", wire_round_trip::<NodeRecord>, || stored("presence")),

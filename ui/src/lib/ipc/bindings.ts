@@ -69,19 +69,6 @@ held: Credits,
 node: string | null, };
 
 /**
- * Acknowledges an alert.
- */
-export type AcknowledgeAlert = { 
-/**
- * Rule of the alert.
- */
-rule: AlertRule, 
-/**
- * Subject of the alert.
- */
-subject: Subject, };
-
-/**
  * Acquires a lock, an election or a permit of a semaphore.
  */
 export type AcquireLease = { 
@@ -250,6 +237,39 @@ written_files: { [key in string]: WrittenFiles },
  * Sentences on all that prevents the adoption, each with its remedy.
  */
 obstacles: Array<string>, };
+
+/**
+ * Availability of an agent. A service with replicas is up while any replica is.
+ */
+export type AgentAvailability = { name: string, 
+/**
+ * Time of the oldest record; earlier time is in no total. `None` without records.
+ */
+since: number | null, 
+/**
+ * Last 24 hours.
+ */
+day: AvailabilityTotals, 
+/**
+ * Last 7 days.
+ */
+week: AvailabilityTotals, 
+/**
+ * Last 30 days.
+ */
+month: AvailabilityTotals, 
+/**
+ * Range of the report in equal parts, oldest first.
+ */
+strip: Array<AvailabilityTotals>, 
+/**
+ * Number of outages that reach into the range.
+ */
+outage_count: number, 
+/**
+ * Latest 200 of them, newest first; in a report on all agents, only the latest.
+ */
+outages: Array<Outage>, };
 
 /**
  * Exit of an agent instance.
@@ -539,7 +559,11 @@ owner: string,
 /**
  * Restarts since the last start by a user.
  */
-restarts: number, last_exit: AgentExit | null, replica_of: string | null, 
+restarts: number, last_exit: AgentExit | null, 
+/**
+ * Time of the last exit.
+ */
+last_exit_at?: number, replica_of: string | null, 
 /**
  * Reasons why the agent does not run although it should, as sentences.
  */
@@ -567,75 +591,6 @@ depends_on?: Array<string>,
 updated?: number, };
 
 /**
- * Acknowledgement of an alert.
- */
-export type AlertAcknowledged = { by: string, 
-/**
- * Time of the acknowledgement.
- */
-at: number, };
-
-/**
- * Episode of an alert, from raised to cleared.
- */
-export type AlertEpisode = { rule: AlertRule, subject: Subject, severity: AlertSeverity, 
-/**
- * Measured value at the time of raising, in whole units of the rule, or in thousandths for a
- * user's rule; `None` if unknown.
- */
-value: number | null, 
-/**
- * Time of raising, in milliseconds since the Unix epoch.
- */
-raised: number, 
-/**
- * Time of clearing, in milliseconds since the Unix epoch; `None` if no end is stored.
- */
-cleared: number | null, 
-/**
- * Number of times that the alert was raised, if repeated events were merged into this episode.
- */
-times: number, 
-/**
- * Description of the condition that raised the alert.
- */
-sentence: Sentence, };
-
-/**
- * Mute of notifications.
- */
-export type AlertMuted = { by: string, 
-/**
- * End of the mute; `None`: until unmuted.
- */
-until: number | null, };
-
-/**
- * Latest alert of a rule and a subject, with its description for people.
- */
-export type AlertRow = { 
-/**
- * Description of the condition that raised the alert.
- */
-sentence: Sentence, rule: AlertRule, subject: Subject, severity: AlertSeverity, state: AlertState, 
-/**
- * Value when raised, in whole units of the rule: percent, exits, or milliseconds.
- */
-value: number | null, raised: number, 
-/**
- * Time of the clearance.
- */
-cleared: number | null, 
-/**
- * Acknowledgement, if present.
- */
-acknowledged: AlertAcknowledged | null, muted: AlertMuted | null, 
-/**
- * Number of times raised, each within a day after the previous clearance.
- */
-times: number, };
-
-/**
  * Alert rule; its thresholds are settings.
  */
 export type AlertRule = "node_lost" | "no_quorum" | "cpu" | "memory" | "disk" | "errors" | "restarts" | "mailbox" | "clock_skew" | { "own": string } | { "problem": ProblemKind };
@@ -643,15 +598,7 @@ export type AlertRule = "node_lost" | "no_quorum" | "cpu" | "memory" | "disk" | 
 /**
  * Alert rule.
  */
-export type AlertRuleRow = { rule: AlertRule, 
-/**
- * Name of the rule for people.
- */
-title: string, 
-/**
- * Sentence that states when the rule raises and resolves an alert.
- */
-condition: string, subject_kind: MetricSubject, severity: AlertSeverity, 
+export type AlertRuleRow = { rule: AlertRule, subject_kind: MetricSubject, severity: AlertSeverity, 
 /**
  * Threshold to raise an alert: percent, exits within five minutes, milliseconds, or in the unit of
  * a user's metric. `None` for lost nodes and lost quorum, or if the rule is off.
@@ -688,11 +635,6 @@ definition: string | null, };
 export type AlertSeverity = "warning" | "critical";
 
 /**
- * State of an alert.
- */
-export type AlertState = "active" | "acknowledged" | "cleared";
-
-/**
  * Outcome of the test notification for one destination.
  */
 export type AlertTargetOutcome = { target: string, 
@@ -710,9 +652,9 @@ export type AllowanceView = { account: Account, amount: Credits,
  */
 interval_ms: number, 
 /**
- * Time until the next payment, in milliseconds.
+ * Time until the next payment, in milliseconds; `None` if the first bid brings it.
  */
-next_in_ms: number, 
+next_in_ms: number | null, 
 /**
  * Credits of the account, with its holds, beyond which the allowance adds none.
  */
@@ -819,7 +761,7 @@ agent: string | null, } | { "code": "timed_out", name: string, } | { "code": "to
 /**
  * Maximum number of waiting requests.
  */
-max: number, } | { "code": "draining" } | { "code": "no_quorum", have: number, need: number, } | { "code": "no_leader" } | { "code": "recovery_impossible", reason: string, } | { "code": "succession_rejected", reason: string, } | { "code": "coordination_rejected", reason: CoordinationError, } | { "code": "guard_rejected", reason: GuardError, } | { "code": "settings_rejected", reason: SettingsError, } | { "code": "market_rejected", reason: EconomicsError, } | { "code": "task_rejected", reason: TaskError, } | { "code": "session_rejected", reason: SessionError, } | { "code": "bad_query", reason: string, } | { "code": "bad_metadata", reason: string, } | { "code": "too_many_names", 
+max: number, } | { "code": "draining" } | { "code": "no_quorum", have: number, need: number, } | { "code": "no_leader" } | { "code": "recovery_impossible", reason: string, } | { "code": "succession_rejected", reason: string, } | { "code": "coordination_rejected", reason: CoordinationError, } | { "code": "guard_rejected", reason: GuardError, } | { "code": "settings_rejected", reason: SettingsError, } | { "code": "market_rejected", reason: EconomicsError, } | { "code": "reserved", reason: string, } | { "code": "task_rejected", reason: TaskError, } | { "code": "session_rejected", reason: SessionError, } | { "code": "bad_query", reason: string, } | { "code": "bad_metadata", reason: string, } | { "code": "too_many_names", 
 /**
  * Maximum number of names.
  */
@@ -827,7 +769,7 @@ max: number, } | { "code": "unknown_node", node: string, } | { "code": "unreacha
 /**
  * Node, or part of this node.
  */
-target: string, } | { "code": "dial_failed", reason: string, } | { "code": "bad_spec", reason: string, } | { "code": "bad_value", field: string, value: string, } | { "code": "bad_link", reason: string, } | { "code": "pairing_rejected", reason: Refusal, } | { "code": "own_node" } | { "code": "no_active_rebalance" } | { "code": "placement_frozen" } | { "code": "no_network" } | { "code": "shared_network" } | { "code": "hand_over_incomplete", agents: Array<string>, } | { "code": "no_active_alert" } | { "code": "too_many_points", points: number, 
+target: string, } | { "code": "dial_failed", reason: string, } | { "code": "bad_spec", reason: string, } | { "code": "bad_value", field: string, value: string, } | { "code": "bad_link", reason: string, } | { "code": "pairing_rejected", reason: Refusal, } | { "code": "own_node" } | { "code": "no_active_rebalance" } | { "code": "placement_frozen" } | { "code": "no_network" } | { "code": "shared_network" } | { "code": "hand_over_incomplete", agents: Array<string>, } | { "code": "no_open_problem" } | { "code": "too_many_points", points: number, 
 /**
  * Maximum number of values.
  */
@@ -1371,6 +1313,24 @@ pem: string,
 link: string, };
 
 /**
+ * Availability of agents between two times.
+ */
+export type AvailabilityReport = { from: number, to: number, agents: Array<AgentAvailability>, };
+
+/**
+ * Time that an agent spent in each state.
+ */
+export type AvailabilityTotals = { up_ms: number, down_ms: number, 
+/**
+ * Stopped on purpose, or in the start that followed.
+ */
+stopped_ms: number, 
+/**
+ * Observed by no computer.
+ */
+unknown_ms: number, };
+
+/**
  * Reason why a command about data failed. The data of the agent is unchanged, unless the outcome
  * is unconfirmed.
  */
@@ -1691,16 +1651,6 @@ model: string,
 to?: string, };
 
 /**
- * Ends a sold reservation, and refunds the rest of its time unless it is that of this node's
- * user.
- */
-export type CancelReservation = { 
-/**
- * Number of the reservation.
- */
-reservation: number, };
-
-/**
  * Cancels a session, which then has no result.
  */
 export type CancelSession = { session: number, 
@@ -1990,21 +1940,25 @@ to?: number, };
  */
 export type ComputerLoad = { node: string, name: string, 
 /**
- * Logical CPUs.
- */
-cpus: number, 
-/**
- * `true` if the member replied.
+ * `true` if the member itself replied.
  */
 answered: boolean, 
+/**
+ * End of the copy that was read instead; `None` if the member replied, or without a copy.
+ */
+copy_until: number | null, 
 /**
  * Series of CPU, GPU, memory, disk, network and temperature; only those with a measurement.
  */
 series: Array<SeriesView>, 
 /**
- * Agents and jobs with the highest CPU usage, the busiest first; `None` without a reply.
+ * Disks that agents use, besides that of the data folder.
  */
-workloads: Array<Workload> | null, };
+disks: Array<DiskLoad>, 
+/**
+ * Workloads with the most CPU time or memory, ordered by CPU time.
+ */
+workloads: Array<Workload>, };
 
 /**
  * Confinement of a program, which then reads only the installed software, and writes only to its
@@ -2419,6 +2373,15 @@ version: number,
 by: string, };
 
 /**
+ * Running demo.
+ */
+export type DemoStarted = { 
+/**
+ * Address of the demo's panel, with its access token.
+ */
+url: string, };
+
+/**
  * Dependency on an agent.
  */
 export type Dependency = { 
@@ -2541,9 +2504,27 @@ id: string, };
 export type DiscoveryMethod = "mdns" | "address" | "address_book" | "same_machine" | "inbound" | "dns" | "referred";
 
 /**
+ * Space on a disk.
+ */
+export type DiskLoad = { mount_point: string, 
+/**
+ * Space in use, in percent.
+ */
+used: SeriesView, };
+
+/**
  * State of a node's disk; the worst applicable one.
  */
 export type DiskState = "healthy" | "filling" | "full" | "read_only" | "failing" | "damaged";
+
+/**
+ * Dismisses an open problem on all nodes: it is neither counted nor notified until it has ended.
+ */
+export type DismissProblem = { rule: AlertRule, subject: Subject, 
+/**
+ * Also dismisses the problem whenever it recurs; default `false`.
+ */
+always?: boolean, };
 
 /**
  * Result of all checks.
@@ -2653,6 +2634,11 @@ total: number, step: EditsStep, };
 export type EditsStep = { "kind": "restart" } | { "kind": "send" } | { "kind": "choose", reason: string, };
 
 /**
+ * Ends the demo if it is running, and deletes its files.
+ */
+export type EndDemo = Record<symbol, never>;
+
+/**
  * Result of the verification.
  */
 export type EventCheck = { events: number, 
@@ -2686,7 +2672,7 @@ export type EventKind = { "kind": "node_started", version: string, } | { "kind":
 /**
  * `true` if programs of other nodes must be confined, or containers.
  */
-confined?: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacementReason, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, snapshot_node: string, } | { "kind": "state_lost", name: string, snapshot_node: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, reason: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, generation: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "alert_raised", rule: AlertRule, subject: Subject, severity: AlertSeverity, value: number | null, episode: number, } | { "kind": "alert_cleared", rule: AlertRule, subject: Subject, raised: number, episode: number, } | { "kind": "alert_muted", rule: AlertRule, subject: Subject, until: number | null, } | { "kind": "alert_unmuted", rule: AlertRule, subject: Subject, } | { "kind": "alert_acknowledged", rule: AlertRule, subject: Subject, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "secret_shared", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_history_shed", name: string, count: number, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, } | { "kind": "agent_moved", name: string, from: string, to: string, cause: MoveCause, downtime_ms: number | null, } | { "kind": "assistant_called", client: string, agent: string | null, tool: Excerpt, outcome: AssistantOutcome, } | { "kind": "agent_update_requested", name: string, } | { "kind": "agent_updated", name: string, } | { "kind": "agent_update_failed", name: string, reason: Excerpt, } | { "kind": "data_replaced", name: string, by: string, restored: boolean, } | { "kind": "data_operation_failed", name: string, reason: Excerpt, } | { "kind": "leftovers_evicted", count: number, };
+confined?: boolean, } | { "kind": "labels_set", labels: Array<string>, } | { "kind": "member_admitted", node: string, name: string, role: Role, } | { "kind": "member_revoked", node: string, } | { "kind": "role_changed", node: string, role: Role, } | { "kind": "member_up", node: string, } | { "kind": "member_suspected", node: string, } | { "kind": "member_down", node: string, cause: DownCause, } | { "kind": "member_left", node: string, } | { "kind": "member_sleeping", node: string, } | { "kind": "join_requested", node: string, name: string, code: string, } | { "kind": "join_refused", node: string, } | { "kind": "invite_created", role: Role, } | { "kind": "agent_start_requested", name: string, } | { "kind": "agent_stop_requested", name: string, } | { "kind": "agent_restart_requested", name: string, } | { "kind": "agent_move_requested", name: string, to: string, } | { "kind": "agent_removed", name: string, } | { "kind": "agent_placed", name: string, reason: PlacementReason, } | { "kind": "agent_started", name: string, } | { "kind": "agent_exited", name: string, reason: ExitReason, next: AgentPhase, } | { "kind": "agent_handed_over", name: string, to: string, } | { "kind": "hand_over_failed", name: string, to: string, reason: string, } | { "kind": "state_restored", name: string, snapshot_node: string, } | { "kind": "state_lost", name: string, snapshot_node: string, } | { "kind": "node_cordoned", node: string, cordoned: boolean, } | { "kind": "drain_requested", node: string, until: number, } | { "kind": "drained", moved: number, } | { "kind": "rebalance_set", phase: PlanPhase, moves: number, } | { "kind": "claim_lost", name: string, winner: string, reason: Precedence, lost: { [key in string]: string | string[] }, won: { [key in string]: string | string[] }, } | { "kind": "namespace_set", namespace: string, backend: NameBackend, } | { "kind": "namespace_cleaned", namespace: string, } | { "kind": "clock_ahead", node: string, } | { "kind": "reported" } & AppEvent | { "kind": "setting_changed", key: string, layer: SettingLayer, node: string | null, old: string | null, new: string | null, version: number | null, } | { "kind": "settings_queued", change: string, } | { "kind": "settings_dropped", change: string, reason: string, } | { "kind": "store_quarantined", path: string, } | { "kind": "group_recovered", revision: number, } | { "kind": "lease_granted", lock: LockKey, holder: LeaseHolder, token: number, } | { "kind": "lease_ended", lock: LockKey, holder: LeaseHolder, token: number, reason: ReleaseReason, } | { "kind": "barrier_ended", barrier: string, generation: number, parties: number, outcome: BarrierOutcome, } | { "kind": "counter_created", counter: string, } | { "kind": "counter_removed", counter: string, value: string, } | { "kind": "variable_changed", variable: string, old: Excerpt | null, new: Excerpt | null, old_version: number, version: number, } | { "kind": "question_settled", question: string, answer: Excerpt, } | { "kind": "question_reopened", question: string, answer: Excerpt, } | { "kind": "changes_omitted", name: string | null, count: number | null, } | { "kind": "events_lost", from: number, to: number, } | { "kind": "cluster_entered", from: string, agents: number, } | { "kind": "breaker_changed", name: string, to: BreakerTransition, } | { "kind": "rate_reset", operation: string, actor: string | null, } | { "kind": "counter_changed", counter: string, by: number, value: string, } | { "kind": "variable_written", variable: string, scope: ReplicationScope, old: Excerpt | null, new: Excerpt | null, removed: boolean, } | { "kind": "events_omitted", name: string | null, count: number | null, } | { "kind": "agent_conflicted", name: string, } | { "kind": "credits_issued", to: Account, amount: Credits, } | { "kind": "auction_opened", auction: number, auction_kind: string, lot: Excerpt, seller: Account, } | { "kind": "auction_closed", auction: number, auction_kind: string, lot: Excerpt, seller: Account, winner: Account | null, price: Credits | null, } | { "kind": "auction_cancelled", auction: number, auction_kind: string, lot: Excerpt, reason: Excerpt, } | { "kind": "session_started", session: number, protocol: string, participants: number, subject: Excerpt, } | { "kind": "session_ended", session: number, protocol: string, outcome: SessionOutcome, summary: Excerpt, } | { "kind": "problem_opened", rule: AlertRule, subject: Subject, severity: AlertSeverity, text: Excerpt, episode: number, } | { "kind": "problem_ended", rule: AlertRule, subject: Subject, text: Excerpt, episode: number, } | { "kind": "problem_dismissed", subject: Subject, text: Excerpt, } | { "kind": "problem_restored", subject: Subject, text: Excerpt, } | { "kind": "secret_set", name: string, } | { "kind": "secret_removed", name: string, } | { "kind": "secret_shared", name: string, } | { "kind": "schedule_failed", schedule: string, planned: number, task: number | null, reason: Excerpt, } | { "kind": "schedule_missed", schedule: string, planned: number, count: number, } | { "kind": "data_restored", name: string, node: string, age_ms: number, } | { "kind": "data_conflicted", name: string, snapshot: string, } | { "kind": "placement_frozen", frozen: boolean, } | { "kind": "person_asked", question: number, text: Excerpt, agent: string | null, } | { "kind": "person_answered", question: number, answer: Excerpt | null, in_time: boolean, } | { "kind": "workflow_done", workflow: string, } | { "kind": "workflow_failed", workflow: string, reason: Excerpt, } | { "kind": "data_history_shed", name: string, count: number, } | { "kind": "data_discarded", name: string, snapshot: string, } | { "kind": "data_loss_accepted", name: string, node: string, } | { "kind": "agent_moved", name: string, from: string, to: string, cause: MoveCause, downtime_ms: number | null, } | { "kind": "assistant_called", client: string, agent: string | null, tool: Excerpt, outcome: AssistantOutcome, } | { "kind": "agent_update_requested", name: string, } | { "kind": "agent_updated", name: string, } | { "kind": "agent_update_failed", name: string, reason: Excerpt, } | { "kind": "data_replaced", name: string, by: string, restored: boolean, } | { "kind": "data_operation_failed", name: string, reason: Excerpt, } | { "kind": "leftovers_evicted", count: number, } | { "kind": "device_paired", device: string, role: string, } | { "kind": "device_revoked", device: string, } | { "kind": "device_requested", device: string, action: string, target: Excerpt | null, };
 
 /**
  * Replication lag of a member.
@@ -3012,7 +2998,7 @@ after?: number,
 limit?: number, };
 
 /**
- * Exports the metrics of every member that is up.
+ * Exports the metrics of every member.
  */
 export type ExportMetrics = { format: ExportFormat, 
 /**
@@ -3028,7 +3014,7 @@ metrics?: Array<Metric>,
  */
 span_s?: number, 
 /**
- * Length of a step in seconds: by default, a span has about 180 steps. Spans above 900 seconds
+ * Length of a step in seconds: by default, a span has up to 180 steps. Spans above 20 minutes
  * require whole minutes, and spans above two days whole quarters of an hour.
  */
 step_s?: number, };
@@ -3486,6 +3472,19 @@ export type GetAuction = { auction: number,
 stale?: boolean, };
 
 /**
+ * Reports when agents were up, and their outages.
+ */
+export type GetAvailability = { 
+/**
+ * Agent to report in detail; a replica stands for its service. By default all agents, in brief.
+ */
+name?: string, 
+/**
+ * Range of the strip and the outages, in seconds before now; at most and by default 30 days.
+ */
+span_s?: number, };
+
+/**
  * Reads the task queues, their strategies and the load of the agents.
  */
 export type GetBalancer = Record<symbol, never>;
@@ -3614,7 +3613,7 @@ metrics?: Array<Metric>,
  */
 span_s?: number, 
 /**
- * Length of a step in seconds: by default, a span has about 180 steps. Spans above 900 seconds
+ * Length of a step in seconds: by default, a span has up to 180 steps. Spans above 20 minutes
  * require whole minutes, and spans above two days whole quarters of an hour.
  */
 step_s?: number, };
@@ -3927,11 +3926,11 @@ timeout_ms?: number | null, };
  */
 export type HeatRow = { node: string, name: string, 
 /**
- * `true` if the member replied.
+ * `true` if the member itself replied; otherwise the values are from a copy.
  */
 answered: boolean, 
 /**
- * Mean of each step, `null` without a measurement; empty if the member did not reply.
+ * Mean of each step, `null` without a measurement.
  */
 values: Array<number | null>, };
 
@@ -4920,11 +4919,6 @@ export type ListAgents = Record<symbol, never>;
 export type ListAlertRules = Record<symbol, never>;
 
 /**
- * Lists the latest alert of each rule and subject, active alerts first.
- */
-export type ListAlerts = Record<symbol, never>;
-
-/**
  * Lists the allowances.
  */
 export type ListAllowances = { 
@@ -5117,15 +5111,6 @@ export type ListNodes = Record<symbol, never>;
 export type ListParticipantRecords = Record<symbol, never>;
 
 /**
- * Lists past alerts, latest first.
- */
-export type ListPastAlerts = { 
-/**
- * Maximum number of alerts: default 100, at most 500.
- */
-limit?: number, };
-
-/**
  * Lists the available protocols with their options.
  */
 export type ListProtocols = Record<symbol, never>;
@@ -5140,7 +5125,7 @@ export type ListQuestions = {
 question?: number, };
 
 /**
- * Lists the offered, sold and recently ended reservations by their start.
+ * Lists the present, future and recently ended reservations by their start.
  */
 export type ListReservations = { 
 /**
@@ -5476,7 +5461,11 @@ renamed: number,
 /**
  * `true` if this node can run the failed and cancelled jobs again.
  */
-can_resume: boolean, };
+can_resume: boolean, 
+/**
+ * `true` if this node can run all jobs again, as a new map.
+ */
+can_repeat: boolean, };
 
 /**
  * Rights of an assistant to use Covey itself. Each includes the earlier rights.
@@ -5651,7 +5640,7 @@ export type MetricsExport = {
  */
 version: number, text: string, 
 /**
- * Members that did not reply, and are missing in the text.
+ * Members that are missing in the text: they did not reply, and no member has a copy.
  */
 silent: Array<string>, };
 
@@ -5689,7 +5678,7 @@ step_s: number,
  */
 series: Array<SeriesView>, 
 /**
- * Nodes that did not reply.
+ * Members whose history is missing: they did not reply, and no member has a copy.
  */
 silent: Array<string>, };
 
@@ -5974,15 +5963,6 @@ export type MoveCause = "lost" | "unreachable" | "sleep" | "shutdown" | "left_ho
  * State of a planned move.
  */
 export type MoveState = "waiting" | "moving" | "done" | "failed" | "superseded";
-
-/**
- * Mutes the alerts of a rule and a subject.
- */
-export type MuteAlert = { rule: AlertRule, subject: Subject, 
-/**
- * Duration in milliseconds; by default the alerts stay muted until `alert.unmute`.
- */
-duration_ms?: number, };
 
 /**
  * Backend of a namespace.
@@ -6504,36 +6484,6 @@ duration_us: number, };
 export type NotifyAgent = CallAgent;
 
 /**
- * Opens an auction for each of one or more time slots of a computer or a model.
- */
-export type OfferReservations = { target: ReservationTarget, 
-/**
- * Start of the first slot: a time by RFC 3339; `2027-01-31 18:00` or `18:00` in the zone of
- * this computer; or a span from now, such as `2h`.
- */
-start: string, 
-/**
- * Length of each slot, in milliseconds.
- */
-length_ms: number, 
-/**
- * Number of slots, at most 100; default 1.
- */
-count?: number, 
-/**
- * Time from the start of a slot to that of the next, in milliseconds; default `length_ms`.
- */
-every_ms?: number, 
-/**
- * Name of the kind of the auctions, as listed by `auction.kinds`; default `english`.
- */
-kind?: string, 
-/**
- * Options of the kind by name; missing options have their defaults.
- */
-options?: { [key in string]: number }, };
-
-/**
  * Response to an accepted offer.
  */
 export type OfferTaken = { "leads": { 
@@ -6591,7 +6541,41 @@ agent: string | null,
 /**
  * Time of the question, by the clock of the node that asks.
  */
-at: number, };
+at: number, 
+/**
+ * Session that awaits the answer; `None` for a question on its own.
+ */
+session?: number, };
+
+/**
+ * Unbroken time in which an agent should have served, and did not.
+ */
+export type Outage = { from: number, 
+/**
+ * End, or the latest time at which the outage was observed.
+ */
+to: number, is_ongoing: boolean, 
+/**
+ * `true` if unknown time adjoins the outage, so that it may have been longer.
+ */
+is_partial: boolean, 
+/**
+ * Cause, as a sentence without a full stop.
+ */
+cause: string, 
+/**
+ * What Covey did, or how else the outage ended, as a sentence without a full stop.
+ */
+action: string, 
+/**
+ * `None` if Covey keeps no data of the agent, or has not seen it run again.
+ */
+data: OutageData | null, };
+
+/**
+ * Effect of an outage on the data that Covey keeps.
+ */
+export type OutageData = { "kind": "complete" } | { "kind": "missing", after: number, } | { "kind": "kept_aside", after: number, } | { "kind": "undone" } | { "kind": "state_lost" };
 
 /**
  * Rule for planned times at which the previous run has not ended.
@@ -6755,7 +6739,11 @@ remark: string, assessed: SessionFeedback | null,
 /**
  * Model or person; `None` for an agent.
  */
-kind?: ParticipantKind, };
+kind?: ParticipantKind, 
+/**
+ * `true` if the response is advice for the people, and is not counted.
+ */
+advises: boolean, };
 
 /**
  * Behaviour of an agent during a network partition.
@@ -7200,7 +7188,7 @@ spread_percent: number, };
 /**
  * Kind of a problem.
  */
-export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network" | "snapshot_damaged" | "internal_error" | "port_blocked" | "secret_exposed" | "admin_claimed" | "update_failed" | "tls_key_exposed" | "https_failing" | "no_failover" | "model_copy_failed" | "models_not_saved" | "data_unconfirmed" | "operation_failed" | "no_snapshots" | "engine_silent" | "agent_disk_full" | "foreign_container" | "originals_outdated" | "originals_edited" | "update_available" | "updates_paused";
+export type ProblemKind = "duplicate_identity" | "disk_full" | "disk_read_only" | "disk_failing" | "store_damaged" | "group_damaged" | "group_unusable" | "group_filling" | "no_quorum" | "no_leader" | "cut_off" | "node_down" | "node_disk" | "clock_ahead" | "agent_failed" | "agent_restarting" | "agent_unhealthy" | "agent_unplaced" | "schedule_failed" | "schedule_hung" | "schedule_missed" | "threshold" | "one_admin" | "data_waiting" | "snapshot_failing" | "data_unprotected" | "data_conflict" | "killed_at_stop" | "unknown_network" | "snapshot_damaged" | "internal_error" | "port_blocked" | "secret_exposed" | "admin_claimed" | "update_failed" | "tls_key_exposed" | "https_failing" | "no_failover" | "model_copy_failed" | "models_not_saved" | "data_unconfirmed" | "operation_failed" | "no_snapshots" | "engine_silent" | "agent_disk_full" | "foreign_container" | "originals_outdated" | "originals_edited" | "update_available" | "updates_paused" | "reservation_contested" | "notifications_failing";
 
 /**
  * Severity of a problem, the most severe first.
@@ -7228,14 +7216,22 @@ since: number | null,
  */
 remedies: Array<Remedy>, 
 /**
- * Rule of the alert that reports the problem; `None` for a kind without alerts.
+ * Rule that identifies the problem together with its subject; `None` if the problem cannot be
+ * dismissed.
  */
 rule: AlertRule | null, 
 /**
- * Time since which a notification is due; `None` before that, for a notice, and while the
- * alert is muted.
+ * Time since which a notification is due; `None` before that, and for a notice.
  */
-alerted: number | null, };
+alerted: number | null, 
+/**
+ * `true` if a user has dismissed the problem, which makes it a notice.
+ */
+dismissed: boolean, 
+/**
+ * Agents that a lost computer ran, or that wait for it.
+ */
+affects: Array<string>, };
 
 /**
  * Program that runs as an agent: its command, environment, files and use of the standard streams.
@@ -7690,7 +7686,7 @@ by: string,
  */
 at: number, 
 /**
- * Deadline, by the same clock.
+ * Deadline. That of an open question moves by the time in which nobody could answer.
  */
 deadline: number, 
 /**
@@ -7714,13 +7710,21 @@ answer: unknown,
  */
 answered_by: string | null, 
 /**
+ * Device, paired with that node, on which the person answered.
+ */
+answered_on?: string, 
+/**
  * Long text to read before answering; only while the question is open.
  */
 details?: string, 
 /**
  * URL of a page to open before answering; only while the question is open.
  */
-link?: string, };
+link?: string, 
+/**
+ * Session that awaits the answer; `None` for a question on its own.
+ */
+session?: number, };
 
 /**
  * Queue.
@@ -8071,7 +8075,8 @@ obstacles: Array<string>, };
 export type ReleaseReason = "released" | "expired" | "revoked";
 
 /**
- * Gives up a reservation of this node's user, who pays for the rest of its time.
+ * Gives up a reservation of this node's user, who gets half of the price of its rest back; or ends
+ * that of a computer that has left the cluster.
  */
 export type ReleaseReservation = { 
 /**
@@ -8191,6 +8196,15 @@ lock: LockKey, token: number, };
  * Reopens a question: deletes its answer, so that a new proposal can decide.
  */
 export type ReopenDecision = { question: string, };
+
+/**
+ * Runs an ended map of this node again as a new one, with the present contents of its files.
+ */
+export type RepeatMap = { 
+/**
+ * Id of the map.
+ */
+map: number, };
 
 /**
  * Repeat count of an event that stands for several occurrences, which differ only in their agent
@@ -8324,12 +8338,12 @@ host: string | null, progress: RequestProgress, };
  * Error of a command about reservations. Every node computes the same error, and the state is
  * unchanged.
  */
-export type ReservationError = { "model_name": { max: number, } } | { "span_count": { max: number, } } | "length" | "start" | "spans_overlap" | { "taken": { reservation: number, } } | { "unknown_reservation": { reservation: number, } } | { "not_sold": { reservation: number, } } | { "not_holder": { reservation: number, } } | { "full": { capacity: number, } };
+export type ReservationError = { "model_name": { max: number, } } | "length" | "start" | { "won": { reservation: number, } } | { "repeated": { reservation: number, } } | { "too_soon": { reservation: number, } } | { "unknown_reservation": { reservation: number, } } | { "not_holder": { reservation: number, } } | { "full": { capacity: number, } };
 
 /**
  * Phase of a reservation.
  */
-export type ReservationPhase = "offered" | "booked" | "active" | "ended" | "released" | "cancelled";
+export type ReservationPhase = "booked" | "active" | "ended" | "released" | "cancelled";
 
 /**
  * Reserved resource.
@@ -8354,30 +8368,58 @@ end: number, };
  */
 export type ReservationView = { 
 /**
- * Number of the reservation, and of its auction.
+ * Number of the reservation.
  */
 reservation: number, terms: ReservationTerms, phase: ReservationPhase, 
 /**
- * Winner of the auction; `None` before the sale.
+ * Node whose user holds the reservation.
  */
-holder: Account | null, 
+holder: string, 
 /**
- * Price of the whole span; `None` before the sale.
+ * Price of the whole span; `None` for time that was free, and can be contested.
  */
 price: Credits | null, 
 /**
  * Part of the price that was returned; `None` before the end.
  */
-refund: Credits | null, };
+refund: Credits | null, 
+/**
+ * Numbers of the open auctions for parts of the span.
+ */
+contests: Array<number>, };
 
 /**
- * Offered reservations.
+ * Reserves a computer or a model for this node's user. Time that nobody holds is free; time that
+ * another user got for free goes to an auction.
  */
-export type ReservationsOffered = { 
+export type Reserve = { target: ReservationTarget, 
 /**
- * Numbers of the reservations, which are also those of their auctions.
+ * Start: a time by RFC 3339; `2027-01-31 18:00` or `18:00` in the zone of this computer; or a
+ * span from now, such as `2h`. Default: now.
  */
-reservations: Array<number>, };
+start?: string, 
+/**
+ * Length, in milliseconds.
+ */
+length_ms: number, 
+/**
+ * Bid for time that another user holds, by default the lowest; also the limit up to which
+ * later rivals are outbid automatically.
+ */
+bid?: Credits, };
+
+/**
+ * State of the requested span.
+ */
+export type Reserved = { 
+/**
+ * Reservations of this node's user in the span.
+ */
+reservations: Array<ReservationView>, 
+/**
+ * Open auctions for parts of the span.
+ */
+auctions: Array<AuctionView>, };
 
 /**
  * Closes the circuit breaker of an agent, or all of them, on this node and on reachable nodes.
@@ -8461,6 +8503,11 @@ snapshot: string,
  * File or folder in the snapshot, beside which all files stay; default: all.
  */
 path?: string, };
+
+/**
+ * Takes back the dismissal of an open problem.
+ */
+export type RestoreProblem = { rule: AlertRule, subject: Subject, };
 
 /**
  * Starts a stopped agent again, with its state.
@@ -8873,21 +8920,55 @@ export type Sentence = Array<SentencePart>;
 export type SentencePart = { "node": string } | { "agent": string } | { "schedule": string } | { "session": number } | { "auction": number } | { "time": number } | string;
 
 /**
+ * Highest value of a series.
+ */
+export type SeriesPeak = { value: number, 
+/**
+ * First second with this value.
+ */
+at: number, 
+/**
+ * `true` if the series is a sum of replicas, and the value is that of the busiest one.
+ */
+is_of_one_replica: boolean, };
+
+/**
+ * Figures of a time range, which do not depend on the length of its steps.
+ */
+export type SeriesSummary = { 
+/**
+ * Mean of the measured seconds. For a percentile, that of all responses in the range.
+ */
+mean: number, 
+/**
+ * Number of measured seconds.
+ */
+seconds: number, 
+/**
+ * Number of events or bytes; `None` unless the metric is a rate.
+ */
+total: number | null, 
+/**
+ * Highest second; `None` for a percentile.
+ */
+peak: SeriesPeak | null, };
+
+/**
  * Time series with one value for each step; `null` marks steps without a measurement.
  */
 export type SeriesView = { metric: Metric, 
-/**
- * Minimum of each step.
- */
-min: Array<number | null>, 
 /**
  * Mean of each step.
  */
 mean: Array<number | null>, 
 /**
- * Maximum of each step.
+ * Maximum of each step. For several replicas, a lower bound.
  */
-max: Array<number | null>, };
+max: Array<number | null>, 
+/**
+ * Figures of the whole range; `None` without a measurement.
+ */
+summary: SeriesSummary | null, };
 
 /**
  * Rank of a server among the servers of a model, the first choice first.
@@ -9038,7 +9119,7 @@ result: string, } | { "kind": "no_quorum", have: number, need: number, } | { "ki
 /**
  * Maximum number of messages.
  */
-messages: number, } | { "kind": "expired" } | { "kind": "cancelled", by: string, reason: string, };
+messages: number, } | { "kind": "expired" } | { "kind": "cancelled", by: string, reason: string, } | { "kind": "unanswered" };
 
 /**
  * Error of a session command. Every node computes the same error, and the state is unchanged.
@@ -9104,9 +9185,13 @@ export type SessionRow = { id: number, protocol: string, subject: string, state:
 /**
  * Purpose of the current round.
  */
-phase: string, participants: number, 
+phase: string, 
 /**
- * Number of participants that have answered.
+ * Number of participants, without those that only advise people.
+ */
+participants: number, 
+/**
+ * Number of these participants that have answered.
  */
 answered: number, 
 /**
@@ -9122,7 +9207,7 @@ at: number,
  */
 elapsed_ms: number, 
 /**
- * Time until the deadline in milliseconds; 0 after the end.
+ * Time left for the answers of the current round, in milliseconds; 0 after the end.
  */
 remaining_ms: number, 
 /**
@@ -9164,10 +9249,6 @@ options: { [key in string]: string },
  * Current round, from 1.
  */
 round: number, 
-/**
- * Time until the deadline of the round in milliseconds; 0 after the end.
- */
-round_remaining_ms: number, 
 /**
  * Reaction to a failed participant.
  */
@@ -9844,6 +9925,11 @@ replace?: boolean,
  * reachable, in milliseconds: default 0, at most 600,000.
  */
 wait_for_quorum_ms?: number, };
+
+/**
+ * Starts the demo unless it is running. A demo that this command starts ends with this node.
+ */
+export type StartDemo = Record<symbol, never>;
 
 /**
  * Takes the steps of a plan's comparison in order, also if the client disconnects. Stops at the
@@ -10721,19 +10807,6 @@ undoes_edits: boolean, };
 export type UnknownSettingView = { key: string, target: SettingTarget, value: string, };
 
 /**
- * Unmutes the alerts of a rule and a subject.
- */
-export type UnmuteAlert = { 
-/**
- * Rule of the alert.
- */
-rule: AlertRule, 
-/**
- * Subject of the alert.
- */
-subject: Subject, };
-
-/**
  * Place to which an agent may write, and that no snapshot, export, rollback or move includes.
  */
 export type UnprotectedPlace = { "kind": "path", "name": string } | { "kind": "volume", "name": string } | { "kind": "excluded", "name": string } | { "kind": "link", "name": string };
@@ -11125,27 +11198,34 @@ export type WorkflowView = { workflow: WorkflowRow,
 steps: Array<StepView>, };
 
 /**
- * Usage of an agent, or of all jobs of one name, in a time range.
+ * Usage of an agent, or of all jobs or other programs of one name, in a time range.
  */
 export type Workload = { kind: WorkloadKind, 
 /**
- * Name of the agent or the jobs. Jobs without a name have that of their program.
+ * Name. Jobs without a name have that of their program.
  */
 name: string, 
 /**
- * CPU usage in percent of one CPU, averaged over the time in which the node ran; `None` if not
- * measured.
+ * Percent of all CPUs, averaged over the time in which the node ran; `None` if not measured.
  */
 cpu_percent: number | null, 
 /**
  * Highest resident memory in bytes; `None` if not measured.
  */
-memory_bytes: number | null, };
+memory_bytes: number | null, 
+/**
+ * Percent of all CPUs in each step.
+ */
+cpu: Array<number | null>, 
+/**
+ * Percent of the computer's memory in each step.
+ */
+memory: Array<number | null>, };
 
 /**
  * Kind of a workload.
  */
-export type WorkloadKind = "agent" | "job";
+export type WorkloadKind = "agent" | "job" | "program";
 
 /**
  * Sends input to a command, and waits up to ten seconds for room.
@@ -11250,6 +11330,7 @@ export type Commands = {
   "agent.submit": { args: SubmitCall; reply: CallHandle };
   "agent.result": { args: GetResult; reply: CallState };
   "agent.logs": { args: AgentLogs; reply: LogPage };
+  "agent.availability": { args: GetAvailability; reply: AvailabilityReport };
   "agent.explain": { args: ExplainAgent; reply: PlacementView };
   "agent.spec": { args: GetAgentSpec; reply: AgentSpec };
   "agent.lease": { args: GetAgentLease; reply: AgentLeaseView | null };
@@ -11298,6 +11379,7 @@ export type Commands = {
   "map.items": { args: ListMapItems; reply: Array<MapItemView> };
   "map.cancel": { args: CancelMap; reply: null };
   "map.resume": { args: ResumeMap; reply: null };
+  "map.repeat": { args: RepeatMap; reply: MapStarted };
   "balancer.get": { args: GetBalancer; reply: BalancerView };
   "balancer.preview": { args: PreviewBalancer; reply: Array<PreviewView> };
   "balancer.set": { args: SetBalancer; reply: null };
@@ -11334,6 +11416,8 @@ export type Commands = {
   "node.programs": { args: SetPrograms; reply: null };
   "node.portable": { args: SetPortable; reply: null };
   "node.home": { args: SetHome; reply: null };
+  "demo.start": { args: StartDemo; reply: DemoStarted };
+  "demo.end": { args: EndDemo; reply: null };
   "token.replace": { args: ReplaceToken; reply: TokenReplaced };
   "node.stop": { args: StopNode; reply: null };
   "node.cordon": { args: CordonNode; reply: null };
@@ -11425,9 +11509,8 @@ export type Commands = {
   "auction.list": { args: ListAuctions; reply: Array<AuctionView> };
   "auction.get": { args: GetAuction; reply: AuctionView };
   "auction.kinds": { args: ListAuctionKinds; reply: Array<AuctionKindView> };
-  "reservation.offer": { args: OfferReservations; reply: ReservationsOffered };
+  "reservation.create": { args: Reserve; reply: Reserved };
   "reservation.release": { args: ReleaseReservation; reply: null };
-  "reservation.cancel": { args: CancelReservation; reply: null };
   "reservation.list": { args: ListReservations; reply: Array<ReservationView> };
   "allowance.set": { args: SetAllowance; reply: null };
   "allowance.list": { args: ListAllowances; reply: Array<AllowanceView> };
@@ -11450,13 +11533,10 @@ export type Commands = {
   "metrics.now": { args: GetMetricsNow; reply: Array<MetricsNow> };
   "metrics.export": { args: ExportMetrics; reply: MetricsExport };
   "metrics.token": { args: GetMetricsToken; reply: MetricsToken };
-  "alert.list": { args: ListAlerts; reply: Array<AlertRow> };
-  "alert.rules": { args: ListAlertRules; reply: Array<AlertRuleRow> };
-  "alert.history": { args: ListPastAlerts; reply: Array<AlertEpisode> };
-  "alert.test": { args: TestAlertTargets; reply: Array<AlertTargetOutcome> };
-  "alert.mute": { args: MuteAlert; reply: null };
-  "alert.unmute": { args: UnmuteAlert; reply: null };
-  "alert.acknowledge": { args: AcknowledgeAlert; reply: null };
+  "problem.dismiss": { args: DismissProblem; reply: null };
+  "problem.restore": { args: RestoreProblem; reply: null };
+  "problem.rules": { args: ListAlertRules; reply: Array<AlertRuleRow> };
+  "problem.test": { args: TestAlertTargets; reply: Array<AlertTargetOutcome> };
   "secret.set": { args: SetSecret; reply: null };
   "secret.share": { args: ShareSecret; reply: null };
   "secret.list": { args: ListSecrets; reply: Array<SecretView> };
@@ -11506,7 +11586,6 @@ export type Topics = {
   nodes: { params: Nothing; row: NodeView & { id: string } };
   agents: { params: Nothing; row: AgentView & { id: string } };
   pairing: { params: Nothing; row: PairingView & { id: string } };
-  alerts: { params: Nothing; row: AlertRow & { id: string } };
   events: { params: Nothing; row: EventView & { id: string } };
   logs: { params: { name: string }; row: LogLine & { id: string } };
   names: { params: { prefix?: string }; row: ChangeView & { id: string } };
@@ -11554,6 +11633,7 @@ export const COMMANDS = [
   {"description":"Send an agent a message and fetch its answer later.","keywords":["async","background","future"],"name":"agent.submit","role":"worker","tier":"t0","title":"Call an agent asynchronously"},
   {"description":"Fetch the answer to an asynchronous call.","keywords":["async","await","future","handle"],"name":"agent.result","role":"worker","tier":"read","title":"Get the answer of a call"},
   {"description":"Read or search the log of an agent, wherever it ran.","keywords":["output","stderr","search"],"name":"agent.logs","role":"observer","tier":"read","title":"Read an agent's log"},
+  {"description":"Report how long agents were up in the last 30 days, and the cause of each outage.","keywords":["uptime","availability","downtime","outage"],"name":"agent.availability","role":"observer","tier":"read","title":"Show uptime and outages"},
   {"description":"Compare all computers as hosts of an agent, with scores and exclusions.","keywords":["why","candidates","score","waiting","unplaced"],"name":"agent.explain","role":"observer","tier":"read","title":"Explain a placement"},
   {"description":"Return the specification of an agent, with its files.","keywords":["definition","configuration","export"],"name":"agent.spec","role":"observer","tier":"read","title":"Show an agent's specification"},
   {"description":"Show the fencing token and the lease of an exclusive agent.","keywords":["exclusive","token","lease","fencing"],"name":"agent.lease","role":"observer","tier":"read","title":"Show an agent's lease"},
@@ -11602,6 +11682,7 @@ export const COMMANDS = [
   {"description":"List the jobs of a map, failed ones first.","keywords":["batch","failed"],"name":"map.items","role":"observer","tier":"read","title":"List the jobs of a map"},
   {"description":"End a job, or all open jobs of a map; results so far are kept.","keywords":["batch","map","abort","stop"],"name":"map.cancel","role":"operator","tier":"t0","title":"Cancel a job"},
   {"description":"Run the failed and cancelled jobs of a map again.","keywords":["batch","map","continue","retry"],"name":"map.resume","role":"operator","tier":"t0","title":"Resume a job"},
+  {"description":"Run an ended job again, with the same command and files.","keywords":["map","rerun","repeat"],"name":"map.repeat","role":"operator","tier":"t0","title":"Run a job again"},
   {"description":"Show the task queues, their strategies, and the load of each agent.","keywords":["load","distribution","agents","in flight"],"name":"balancer.get","role":"observer","tier":"read","title":"Show the task balancer"},
   {"description":"Simulate a burst of tasks under the current loads, with the current and another strategy.","keywords":["what if","simulate","compare"],"name":"balancer.preview","role":"observer","tier":"read","title":"Preview a strategy"},
   {"description":"Choose how agents are selected for the tasks of one queue, or of all.","keywords":["round robin","least loaded","power of two"],"name":"balancer.set","role":"operator","tier":"t1","title":"Choose a strategy"},
@@ -11638,6 +11719,8 @@ export const COMMANDS = [
   {"description":"Choose between agents of this computer's user and agents of all operators.","keywords":["allow","trust","permission"],"name":"node.programs","role":"observer","tier":"t1","title":"Allow agents from other computers"},
   {"description":"Declare this computer portable or fixed.","keywords":["laptop","battery","travel","fixed"],"name":"node.portable","role":"observer","tier":"t0","title":"Mark this computer as portable"},
   {"description":"Name the current network as a home of this computer, or forget it.","keywords":["away","trust","router","wifi"],"name":"node.home","role":"observer","tier":"t1","title":"Mark this network as home"},
+  {"description":"Run a throwaway cluster of three computers on this one.","keywords":["sample","example","tour","tutorial"],"name":"demo.start","role":"observer","tier":"t0","title":"Try the demo"},
+  {"description":"Stop the computers of the demo, and delete their files.","keywords":["quit","close"],"name":"demo.end","role":"observer","tier":"t0","title":"End the demo"},
   {"description":"Sign out all other browsers and programs that control this computer.","keywords":["rotate","new","password","leak","sign out"],"name":"token.replace","role":"observer","tier":"t1","title":"Replace the access token"},
   {"description":"Stop Covey on this computer gracefully; its agents move.","keywords":["quit","shutdown","exit"],"name":"node.stop","role":"observer","tier":"t1","title":"Stop Covey here"},
   {"description":"Exclude a computer from new placements, or include it again.","keywords":["schedule","maintenance","cordon","uncordon"],"name":"node.cordon","role":"operator","tier":"t1","title":"Close a computer to new agents"},
@@ -11729,10 +11812,9 @@ export const COMMANDS = [
   {"description":"List open and recent auctions.","keywords":["market","ls","show"],"name":"auction.list","role":"observer","tier":"read","title":"List auctions"},
   {"description":"Show an auction with its bids and outcome.","keywords":["market","show","bids","outcome"],"name":"auction.get","role":"observer","tier":"read","title":"Show an auction"},
   {"description":"List the kinds of auctions with their rules and options.","keywords":["market","rules","options"],"name":"auction.kinds","role":"observer","tier":"read","title":"List kinds of auctions"},
-  {"description":"Auction time slots of a computer or a model.","keywords":["reserve","book","gpu","calendar","share"],"name":"reservation.offer","role":"operator","tier":"t0","title":"Offer time"},
-  {"description":"End a reservation of this computer's user, without a refund.","keywords":["free","return","calendar"],"name":"reservation.release","role":"worker","tier":"t1","title":"Give up a reservation"},
-  {"description":"End a reservation, and refund the rest of its time.","keywords":["refund","free","calendar"],"name":"reservation.cancel","role":"operator","tier":"t1","title":"Cancel a reservation"},
-  {"description":"List offered, sold and recently ended reservations.","keywords":["calendar","booked","gpu"],"name":"reservation.list","role":"observer","tier":"read","title":"List reservations"},
+  {"description":"Keep a computer or a model to yourself for a time.","keywords":["book","gpu","calendar","share"],"name":"reservation.create","role":"operator","tier":"t0","title":"Reserve a computer"},
+  {"description":"End a reservation of this computer's user.","keywords":["free","return","calendar"],"name":"reservation.release","role":"worker","tier":"t1","title":"Give up a reservation"},
+  {"description":"List present, future and recently ended reservations.","keywords":["calendar","booked","gpu"],"name":"reservation.list","role":"observer","tier":"read","title":"List reservations"},
   {"description":"Issue credits to an account at regular intervals.","keywords":["income","weekly","credits"],"name":"allowance.set","role":"admin","tier":"t1","title":"Set an allowance"},
   {"description":"List the credits that accounts get at regular intervals.","keywords":["income","credits"],"name":"allowance.list","role":"observer","tier":"read","title":"List allowances"},
   {"description":"List all accounts and balances.","keywords":["balance","money","credits"],"name":"ledger.accounts","role":"observer","tier":"read","title":"List accounts"},
@@ -11754,13 +11836,10 @@ export const COMMANDS = [
   {"description":"Show the latest value of every metric.","keywords":["top","busy","ps"],"name":"metrics.now","role":"observer","tier":"read","title":"Show current metrics"},
   {"description":"Export the metrics of every computer as CSV or JSON.","keywords":["csv","json","download"],"name":"metrics.export","role":"observer","tier":"read","title":"Export metrics"},
   {"description":"Show a token that reads only the metrics of the cluster.","keywords":["prometheus","grafana","scrape"],"name":"metrics.token","role":"observer","tier":"read","title":"Show the token for Prometheus"},
-  {"description":"List active and recent alerts.","keywords":["alarm","problem","warning"],"name":"alert.list","role":"observer","tier":"read","title":"Show alerts"},
-  {"description":"List the alert rules with their thresholds.","keywords":["threshold","limit","watch"],"name":"alert.rules","role":"observer","tier":"read","title":"Show alert rules"},
-  {"description":"List past alerts, latest first.","keywords":["log","past"],"name":"alert.history","role":"observer","tier":"read","title":"Show past alerts"},
-  {"description":"Send a test to every address of the setting alerts.notify, and list each outcome.","keywords":["webhook","ntfy","mail","notify","alarm"],"name":"alert.test","role":"operator","tier":"t0","title":"Test the notifications"},
-  {"description":"Mute the notifications of a rule for one subject.","keywords":["silence","quiet","snooze"],"name":"alert.mute","role":"operator","tier":"t0","title":"Mute an alert"},
-  {"description":"Resume the notifications of a rule for one subject.","keywords":["loud"],"name":"alert.unmute","role":"operator","tier":"t0","title":"Unmute an alert"},
-  {"description":"Acknowledge an alert; every member sees the acknowledgement.","keywords":["ack","own"],"name":"alert.acknowledge","role":"operator","tier":"t0","title":"Acknowledge an alert"},
+  {"description":"Stop counting and notifying an open problem.","keywords":["acknowledge","alert","mute","silence"],"name":"problem.dismiss","role":"operator","tier":"t0","title":"Dismiss a problem"},
+  {"description":"Take back the dismissal of a problem.","keywords":["unmute"],"name":"problem.restore","role":"operator","tier":"t0","title":"Restore a problem"},
+  {"description":"List the rules with their thresholds.","keywords":["alert","threshold","watch"],"name":"problem.rules","role":"observer","tier":"read","title":"Show the limits for problems"},
+  {"description":"Send a test to every address of the setting alerts.notify, and list each outcome.","keywords":["webhook","ntfy","mail","notify","alarm"],"name":"problem.test","role":"operator","tier":"t0","title":"Test the notifications"},
   {"description":"Set or change a value that agents get as an environment variable.","keywords":["token","password","key","credentials"],"name":"secret.set","role":"operator","tier":"t0","title":"Set a secret"},
   {"description":"Choose the computers that can read a secret, and run the agents that use it.","keywords":["readers","token","password","access"],"name":"secret.share","role":"operator","tier":"t0","title":"Choose who reads a secret"},
   {"description":"List all secrets without their values.","keywords":["token","password","key","credentials"],"name":"secret.list","role":"observer","tier":"read","title":"List secrets"},

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use covey_node::{
-    control::{CancelMap, JobReply, JobRequest, ListMaps, ResumeMap},
+    control::{CancelMap, JobReply, JobRequest, ListMaps, RepeatMap, ResumeMap},
     work::maps::MapView,
 };
 
@@ -28,6 +28,10 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: MapVerb) -> CliResult<
         MapVerb::Resume { map } => {
             client.request(&ResumeMap { map: find(client, &map).await?.id }).await?;
             out.done(&format!("resumed {map}"));
+        }
+        MapVerb::Repeat { map } => {
+            let started = client.request(&RepeatMap { map: find(client, &map).await?.id }).await?;
+            out.result(&started, || format!("started {map} again, with the id {}", started.map));
         }
     }
     Ok(())

@@ -141,7 +141,6 @@ impl Replica {
                 NodeRecordKey::Claim(name) => Some(name.as_str()),
                 NodeRecordKey::Summary
                 | NodeRecordKey::Views
-                | NodeRecordKey::Breaches
                 | NodeRecordKey::Later(_)
                 | NodeRecordKey::StartFailure(_)
                 | NodeRecordKey::Unmet

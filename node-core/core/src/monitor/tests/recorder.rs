@@ -1,167 +1,100 @@
-//! Series: recorded by the second, emitted by the minute, and read at any step.
+//! Series: recorded by the second, and emitted by the slice.
 
-use covey_types::{alert::Subject, ids::NodeId, wire};
+use covey_types::wire;
 
-use crate::monitor::{Histogram, Metric, NodeMinute, Point, Recorder, Sample, SeriesQuery};
+use crate::monitor::{Histogram, Metric, MetricRecord, MetricSource, Point, Recorder, Sample};
 
-const NODE: Subject = Subject::Node(NodeId([1; 32]));
+const NODE: MetricSource = MetricSource::Node;
 /// First second of a minute, since the Unix epoch.
 const START: u64 = 1_700_000_040;
 
 #[test]
-fn steps_show_min_mean_max_and_last() {
-    let mut recorder = Recorder::default();
-    for second in 0..20_u16 {
-        recorder.record(START + u64::from(second), vec![cpu(f32::from(second))]);
-    }
+fn slice_is_emitted_when_complete() {
+    let slices = record(Metric::Cpu, (0..25_u16).map(|second| (second.into(), second.into())));
 
-    let series = recorder.read(&NODE, &cpu_query(START, 10, 2)).unwrap();
-
-    let first = Point { min: 0.0, mean: 4.5, max: 9.0, last: 9.0 };
-    let second = Point { min: 10.0, mean: 14.5, max: 19.0, last: 19.0 };
-    assert_eq!(series.series, [(Metric::Cpu, vec![Some(first), Some(second)])]);
+    let times: Vec<u64> = slices.iter().map(|slice| slice.at - START).collect();
+    assert_eq!(times, [0, 10, 20]);
+    let expected = Point { min: 10.0, max: 19.0, sum: 145.0, seconds: 10, peak_after_s: 9 };
+    assert_eq!(slices[1].point(&NODE, Metric::Cpu), Some(expected));
 }
 
 #[test]
 fn seconds_without_a_measurement_are_absent_and_not_zero() {
-    let mut recorder = Recorder::default();
-    recorder.record(START, vec![cpu(50.0)]);
-    recorder.record(START + 1, Vec::new());
-    recorder.record(START + 5, vec![cpu(70.0)]);
+    let whole = merge(&record(Metric::Cpu, [(0, 50.0), (5, 70.0)]));
 
-    let series = recorder.read(&NODE, &cpu_query(START, 1, 6)).unwrap();
-
-    let values: Vec<Option<f32>> =
-        series.series[0].1.iter().map(|point| point.map(|point| point.last)).collect();
-    assert_eq!(values, [Some(50.0), None, None, None, None, Some(70.0)]);
-    assert_eq!(recorder.latest(&NODE, Metric::Memory), None);
+    assert_eq!(whole.point(&NODE, Metric::Cpu).map(Point::mean), Some(60.0));
+    assert_eq!(whole.point(&NODE, Metric::Memory), None);
 }
 
 #[test]
-fn second_sample_of_a_subject_in_one_second_leaves_its_series_intact() {
-    let mut recorder = Recorder::default();
-    recorder.record(START, vec![cpu(10.0)]);
+fn second_that_is_measured_twice_keeps_its_first_value() {
+    let whole = merge(&record(Metric::Cpu, [(0, 20.0), (0, 90.0)]));
 
-    recorder.record(START + 1, vec![cpu(20.0), cpu(90.0)]);
+    assert_eq!(whole.point(&NODE, Metric::Cpu), Some(Point::of(20.0)));
+}
 
-    let series = recorder.read(&NODE, &cpu_query(START, 1, 2)).unwrap();
-    assert_eq!(series.series[0].1, [Some(Point::of(10.0)), Some(Point::of(20.0))]);
+#[test]
+fn late_sample_makes_no_peak() {
+    let whole = merge(&record(Metric::Messages, [(0, 4.0), (25, 100.0)]));
+
+    let expected = Point { min: 4.0, max: 4.0, sum: 104.0, seconds: 26, peak_after_s: 0 };
+    assert_eq!(whole.point(&NODE, Metric::Messages), Some(expected));
+}
+
+#[test]
+fn steps_of_the_clock_lose_no_count_and_no_response_time() {
+    let seconds = [300, 300, 303, 301, 0, 1, 5_000, 5_001];
+
+    let whole = merge(&record(Metric::Messages, seconds.map(|second| (second, 7.0))));
+
+    assert_eq!(whole.point(&NODE, Metric::Messages).map(|point| point.sum), Some(56.0));
+    assert_eq!(whole.sources[&NODE].latency.count(), 8);
 }
 
 #[test]
 fn samples_older_than_15_minutes_are_dropped() {
-    let mut recorder = Recorder::default();
-    recorder.record(START, vec![cpu(1.0)]);
-    recorder.record(START + Recorder::LIVE_SECONDS - 1, Vec::new());
-    assert_eq!(recorder.subjects().count(), 1);
-
+    let mut recorder = Recorder::new(1);
+    recorder.record(START, vec![sample(Metric::Cpu, 1.0)]);
     recorder.record(START + Recorder::LIVE_SECONDS, Vec::new());
+    assert_eq!(recorder.sources().count(), 1);
+    assert_eq!(recorder.latest(&NODE, Metric::Cpu), None);
 
-    assert_eq!(recorder.subjects().count(), 0);
+    recorder.record(START + Recorder::LIVE_SECONDS + Recorder::SLICE_SECONDS, Vec::new());
+
+    assert_eq!(recorder.sources().count(), 0);
 }
 
 #[test]
-fn minute_is_emitted_when_complete() {
-    let mut recorder = Recorder::default();
-    let minutes: Vec<NodeMinute> = (0..130_u16)
-        .filter_map(|second| {
-            recorder.record(START + u64::from(second), vec![cpu(f32::from(second))])
-        })
-        .collect();
-
-    assert_eq!(
-        minutes.iter().map(|minute| minute.at).collect::<Vec<_>>(),
-        [START / 60, START / 60 + 1]
-    );
-    let point = minutes[0].subjects[0].point(Metric::Cpu).unwrap();
-    assert_eq!(point, Point { min: 0.0, mean: 29.5, max: 59.0, last: 59.0 });
-}
-
-#[test]
-fn minutes_aggregate_their_seconds() {
-    let mut recorder = Recorder::default();
-    let minutes: Vec<NodeMinute> = (0..600_u16)
-        .filter_map(|second| {
-            let mut sample = cpu(f32::from(second % 37));
-            sample.latency = Some(histogram_of(u64::from(second) * 1_000_000));
-            recorder.record(START + u64::from(second), vec![sample])
-        })
-        .collect();
-    let mut request = cpu_query(START, 120, 4);
-    request.metrics.push(Metric::LatencyP95);
-
-    let live = recorder.read(&NODE, &request).unwrap();
-    let stored = request.from_minutes(&NODE, &minutes).unwrap();
-
-    let is_close = |a: Option<Point>, b: Option<Point>| {
-        let a = a.unwrap();
-        let b = b.unwrap();
-        (a.mean - b.mean).abs() < 1e-3 && a.min.to_bits() == b.min.to_bits()
-    };
-    for ((_, live), (_, stored)) in live.series.into_iter().zip(stored.series) {
-        assert!(live.into_iter().zip(stored).all(|(live, stored)| is_close(live, stored)));
-    }
-}
-
-#[test]
-fn clock_that_is_set_back_repeats_no_second() {
-    let mut recorder = Recorder::default();
-    recorder.record(START + 10, vec![cpu(1.0)]);
-
-    recorder.record(START + 5, vec![cpu(9.0)]);
-
-    let series = recorder.read(&NODE, &cpu_query(START, 1, 11)).unwrap();
-    assert_eq!(series.series[0].1.iter().flatten().count(), 1);
-}
-
-#[test]
-fn second_measurement_within_a_second_keeps_its_response_times() {
-    let mut recorder = Recorder::default();
-    recorder.record(START, vec![cpu(1.0)]);
-
-    recorder.record(START, vec![Sample { latency: Some(histogram_of(1_000_000)), ..cpu(9.0) }]);
-
-    let query = SeriesQuery { metrics: vec![Metric::LatencyP95], ..cpu_query(START, 10, 1) };
-    assert!(recorder.read(&NODE, &query).unwrap().series[0].1[0].is_some());
-}
-
-#[test]
-fn clock_that_is_set_back_far_restarts_the_recorder() {
-    let mut recorder = Recorder::default();
-    recorder.record(START + 300, vec![cpu(1.0)]);
-
-    recorder.record(START, vec![cpu(9.0)]);
-
-    assert_eq!(recorder.latest(&NODE, Metric::Cpu), Some(9.0));
-}
-
-#[test]
-fn constant_minute_has_a_shorter_encoding() {
-    let encoded_len = |varies: bool| {
-        let mut recorder = Recorder::default();
-        let value = |second: u16| if varies { f32::from(second) } else { 3.0 };
-        let completed_minute = (0..61_u16).find_map(|second| {
-            recorder.record(START + u64::from(second), vec![cpu(value(second))])
-        });
-        let summary = completed_minute.unwrap();
-        let bytes = wire::to_bytes(&summary).unwrap();
-        assert_eq!(wire::from_bytes::<NodeMinute>(&bytes).unwrap(), summary);
+fn constant_point_has_a_shorter_encoding() {
+    let encoded_len = |[first, second]: [f32; 2]| {
+        let point = Point::of(first).merge(Point::of(second).after(1));
+        let bytes = wire::to_bytes(&point).unwrap();
+        assert_eq!(wire::from_bytes::<Point>(&bytes).unwrap(), point);
         bytes.len()
     };
 
-    assert_eq!(encoded_len(true) - encoded_len(false), 12);
+    assert_eq!([[0.0, 0.0], [3.0, 3.0], [3.0, 4.0]].map(encoded_len), [5, 9, 21]);
 }
 
-fn cpu(value: f32) -> Sample {
-    Sample { subject: NODE, values: vec![(Metric::Cpu, value)], latency: None }
+/// Records values at their seconds after [`START`], and returns all slices.
+fn record(metric: Metric, values: impl IntoIterator<Item = (u64, f32)>) -> Vec<MetricRecord> {
+    let mut recorder = Recorder::new(1);
+    let mut slices = Vec::new();
+    for (second, value) in values {
+        slices.extend(recorder.record(START + second, vec![sample(metric, value)]));
+    }
+    slices.extend(recorder.finish());
+    slices
 }
 
-fn histogram_of(ns: u64) -> Histogram {
-    let mut histogram = Histogram::default();
-    histogram.record(ns);
-    histogram
+fn merge(slices: &[MetricRecord]) -> MetricRecord {
+    let mut whole = MetricRecord::new(START);
+    slices.iter().for_each(|slice| whole.add(slice));
+    whole
 }
 
-fn cpu_query(from: u64, step: u32, count: u32) -> SeriesQuery {
-    SeriesQuery { from, step, count, metrics: vec![Metric::Cpu], own: false }
+fn sample(metric: Metric, value: f32) -> Sample {
+    let mut latency = Histogram::default();
+    latency.record(1_000_000);
+    Sample { source: NODE, values: vec![(metric, value)], latency: Some(latency) }
 }

@@ -10,7 +10,6 @@ use covey_types::{
 use crate::{
     node::{
         Node, NodeView,
-        headline::list_or_count,
         health::{CrashState, crash_state, has_failed_check, service_fault},
         requirements::no_failover_problem,
     },
@@ -59,7 +58,13 @@ impl Node {
                 return Some(problem);
             }
             let detail = inputs.sentence(reasons.iter().find(|reason| is_lasting(reason))?);
-            let problem = problem(format!("No computer can run {name}")).detail(detail);
+            let mut problem = problem(format!("No computer can run {name}")).detail(detail);
+            problem.waits_for = reasons.iter().find_map(|reason| {
+                let (HoldReason::PinAway(node) | HoldReason::Frozen(node)) = reason else {
+                    return None;
+                };
+                Some(*node)
+            });
             let remedy = reasons.contains(&HoldReason::Nowhere).then(|| self.uncordon_remedy());
             return Some(remedy.flatten().into_iter().fold(problem, ProblemView::remedy));
         };
@@ -108,38 +113,6 @@ impl Node {
             |node: &NodeView| self.membership.is_present(node.id) && node.scheduling.is_some();
         let node = self.nodes().into_iter().find(is_cordoned)?;
         Some(Remedy::uncordon(node.id, &node.name))
-    }
-
-    /// States what has become of the agents of a lost node, in whole sentences; empty if this node
-    /// knows of none.
-    pub(super) fn fate_of_agents(&self, lost: NodeId, nodes: &[NodeView]) -> String {
-        let (mut moved, mut waiting, mut targets) = (Vec::new(), Vec::new(), Vec::new());
-        for (name, _) in self.gossip.agents_of(lost) {
-            if desired_state(&self.gossip, name).is_none_or(|desired| !desired.intent.run) {
-                continue;
-            }
-            match self.supervision.holder(name, self.local_view()) {
-                Some((node, status))
-                    if matches!(status.phase, AgentPhase::Running | AgentPhase::Migrating) =>
-                {
-                    moved.push(name.as_str());
-                    targets.push(node);
-                }
-                Some(_) | None => waiting.push(name.as_str()),
-            }
-        }
-        let targets = nodes.iter().filter(|node| targets.contains(&node.id));
-        let targets: Vec<&str> = targets.map(|node| node.name.as_str()).collect();
-        let mut sentences = Vec::new();
-        if !moved.is_empty() {
-            let moved = list_or_count(&moved, "agents");
-            sentences.push(format!("{moved} moved to {}.", list_or_count(&targets, "computers")));
-        }
-        if !waiting.is_empty() {
-            let verb = if waiting.len() == 1 { "does" } else { "do" };
-            sentences.push(format!("{} {verb} not run.", list_or_count(&waiting, "agents")));
-        }
-        sentences.join(" ")
     }
 }
 

@@ -66,7 +66,8 @@ impl Node {
             Remedy::accept_loss(name, &holder, target.as_deref(), offer_time)
         };
         let text = format!("{name} waits for {holder}, which may have its newest data");
-        agent_problem(ProblemKind::DataWaiting, name, text)
+        let problem = agent_problem(ProblemKind::DataWaiting, name, text);
+        ProblemView { waits_for: Some(wait.holder), ..problem }
             .detail(format!("It continues without a loss when {holder} is back."))
             .remedy(remedy)
     }

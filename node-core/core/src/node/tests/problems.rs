@@ -1,7 +1,13 @@
 //! Problems of agents, and their alerts.
 
+use covey_types::alert::Subject;
+
 use super::*;
-use crate::{node::AgentHealth, records::Breach};
+use crate::{
+    node::AgentHealth,
+    problems::{ProblemCommand, ProblemView},
+    records::Breach,
+};
 
 #[test]
 fn crash_loop_is_a_problem_until_the_agent_has_recovered() {
@@ -21,7 +27,7 @@ fn crash_loop_is_a_problem_until_the_agent_has_recovered() {
     assert_eq!(node.phase("a"), Some(AgentPhase::Running));
     assert_eq!(health(&node), (AgentHealth::Unhealthy, Some("crashed 3 times".to_owned())));
     assert_eq!(node.node.status().headline, "1 agent is not healthy");
-    measure_for_seconds(&mut node, 61);
+    node.measure_for_seconds(61);
     assert_eq!(problem_kinds(&node), []);
     assert_eq!(health(&node), (AgentHealth::Healthy, None));
     assert_eq!(node.node.status().headline, "1 agent is healthy");
@@ -88,8 +94,8 @@ fn failed_health_check_is_a_problem_and_then_an_alert() {
 
     assert_eq!(problem_kinds(&node), [ProblemKind::AgentUnhealthy]);
     assert_eq!(node.node.problems()[0].alerted, None);
-    measure_for_seconds(&mut node, 40);
-    assert_eq!(node.alerts(), [(AlertRule::Restarts, AlertState::Active)]);
+    node.measure_for_seconds(40);
+    assert_eq!(node.alerts(), [AlertRule::Restarts]);
     assert!(node.node.problems()[0].alerted.is_some());
 }
 
@@ -105,24 +111,76 @@ fn agent_whose_dependency_does_not_exist_is_unplaced() {
 }
 
 #[test]
-fn alert_about_a_threshold_is_a_problem_until_it_is_acknowledged() {
-    let mut node = TestNode::start();
-    let rule = AlertRule::Cpu;
-    let subject = covey_types::alert::Subject::Node(node.node.id());
-    let breach = Breach { rule, subject: subject.clone(), since: Wall(1), value: 93 };
-    for _ in 0..2 {
-        node.input(Input::Measured(vec![breach.clone()]));
+fn dismissal_ends_with_its_problem_unless_it_is_for_always() {
+    for command in [ProblemCommand::Dismiss, ProblemCommand::DismissAlways] {
+        for is_notice in [false, true] {
+            let mut node = TestNode::start();
+            let subject = Subject::Node(node.node.id());
+            let problem = ProblemView::new(ProblemKind::PortBlocked, subject, "Port taken");
+            let problem = if is_notice { problem.quiet() } else { problem };
+            node.input(Input::Problems(vec![problem.clone()]));
+
+            command_first_problem(&mut node, command);
+            node.measure_for_seconds(100);
+            let listed = node.node.problems().remove(0);
+            assert!(listed.dismissed && listed.is_notice() && listed.alerted.is_none());
+
+            node.input(Input::Problems(Vec::new()));
+            node.measure_for_seconds(40);
+            node.input(Input::Problems(vec![problem]));
+            assert_eq!(node.node.problems()[0].dismissed, command == ProblemCommand::DismissAlways);
+
+            command_first_problem(&mut node, ProblemCommand::Restore);
+            assert!(!node.node.problems()[0].dismissed);
+        }
     }
-    let problem = node.node.problems().remove(0);
-    assert!(problem.text.starts_with("High CPU on ") && problem.text.ends_with(": 93 %"));
-    assert!(!problem.is_notice());
+}
 
-    let command = crate::monitor::AlertCommand::Acknowledge;
-    let actor = node.node.id();
-    let command = Command::Alert { rule, subject, command };
-    node.input(Input::Command { ticket: Ticket(901), actor, command });
+#[test]
+fn each_failed_update_is_one_episode() {
+    let mut node = TestNode::start();
+    let subject = Subject::Agent(Name::new("a").unwrap());
+    let failure = ProblemView::new(ProblemKind::UpdateFailed, subject, "The update of a failed");
+    let key = failure.key().unwrap();
 
-    assert!(node.node.problems()[0].is_notice());
+    for (since, episode) in [(Wall(1), 1), (Wall(2), 2)] {
+        node.input(Input::Problems(vec![failure.clone().since(since)]));
+        node.measure_for_seconds(100);
+
+        assert_eq!(key.active_alert(&node.node.gossip).unwrap().episode, episode);
+    }
+}
+
+#[test]
+fn dismissal_does_not_cover_the_next_failed_update() {
+    let mut node = TestNode::start();
+    let subject = Subject::Agent(Name::new("a").unwrap());
+    let failure = ProblemView::new(ProblemKind::UpdateFailed, subject, "The update of a failed");
+    node.input(Input::Problems(vec![failure.clone().since(Wall(1))]));
+    command_first_problem(&mut node, ProblemCommand::Dismiss);
+    assert!(node.node.problems()[0].dismissed);
+
+    node.input(Input::Problems(vec![failure.since(Wall(2))]));
+
+    assert!(!node.node.problems()[0].dismissed);
+}
+
+#[test]
+fn failing_calls_are_a_problem_only_if_no_outage_explains_them() {
+    let mut node = node_with_agent();
+    for _ in 0..3 {
+        node.report_crash("a");
+        node.run_for_ms(1_000);
+    }
+    node.report_started("a");
+
+    breach(&mut node, AlertRule::Errors, Subject::Agent(Name::new("a").unwrap()));
+    assert_eq!(problem_kinds(&node), [ProblemKind::AgentRestarting]);
+    node.measure_for_seconds(90);
+    assert_eq!(problem_kinds(&node), [], "the failures of the outage are still counted");
+
+    node.measure_for_seconds(40);
+    assert_eq!(node.node.problems()[0].text, "Failing calls on a: reached 93 %");
 }
 
 fn node_with_agent() -> TestNode {
@@ -137,11 +195,14 @@ fn start(node: &mut TestNode, spec: AgentSpec) {
     node.sync();
 }
 
-fn measure_for_seconds(node: &mut TestNode, seconds: u32) {
-    for _ in 0..seconds {
-        node.run_for_ms(1_000);
-        node.measure();
-    }
+fn breach(node: &mut TestNode, rule: AlertRule, subject: Subject) {
+    node.input(Input::Measured(vec![Breach { rule, subject, since: Wall(1), value: 93 }]));
+}
+
+fn command_first_problem(node: &mut TestNode, command: ProblemCommand) {
+    let command = Command::Problem { key: node.node.problems()[0].key().unwrap(), command };
+    node.input(Input::Command { ticket: Ticket(901), actor: node.node.id(), command });
+    node.sync();
 }
 
 fn health(node: &TestNode) -> (AgentHealth, Option<String>) {

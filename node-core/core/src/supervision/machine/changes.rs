@@ -107,7 +107,6 @@ impl Supervision {
             | NodeRecordKey::Migration
             | NodeRecordKey::Joined(_)
             | NodeRecordKey::Views
-            | NodeRecordKey::Breaches
             | NodeRecordKey::Images(_)
             | NodeRecordKey::Later(_) => {}
         }

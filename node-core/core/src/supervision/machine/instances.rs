@@ -180,6 +180,7 @@ impl Supervision {
             hosted.crashes = hosted.crashes.saturating_add(u32::from(!exit.handling));
         }
         hosted.status.last_exit = Some(exit);
+        hosted.status.last_exit_at = Some(now.wall);
         set_phase(now, hosted, next_phase, out);
     }
 
@@ -312,6 +313,7 @@ impl Supervision {
                 .unwrap_or_default(),
             crash_epoch: Epoch(0),
             last_exit: ended_status.and_then(|ended_status| ended_status.last_exit.clone()),
+            last_exit_at: ended_status.and_then(|ended_status| ended_status.last_exit_at),
             service_fault: None,
             needs_data_folder: false,
             lease: StackLease::Unlimited,

@@ -203,6 +203,11 @@ impl Supervision {
         }
     }
 
+    /// Returns the node on which a spare of the service accepts requests.
+    pub(crate) fn spare_host(&self, name: &Name) -> Option<NodeId> {
+        self.spares.detours.spares.get(name).map(|route| route.node)
+    }
+
     /// Returns `true` if a spare of the service accepts requests.
     pub(crate) fn has_spare(&self, name: &Name) -> bool {
         self.spares.detours.spares.contains_key(name)

@@ -50,6 +50,7 @@ pub(super) async fn ask(
         default: None,
         details,
         link,
+        session: None,
     };
     let (cluster, id) = open_question(primitives, plan, None).await?;
     let mut withdrawal = QuestionWithdrawal { primitives, tasks, question: Some((cluster, id)) };

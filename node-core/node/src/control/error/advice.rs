@@ -59,14 +59,13 @@ pub(super) fn market(error: &economics::EconomicsError) -> &'static str {
 
 fn reservation_remedy(error: &ReservationError) -> &'static str {
     match error {
-        ReservationError::ModelName { .. }
-        | ReservationError::SpanCount { .. }
-        | ReservationError::Length => "Choose another value.",
-        ReservationError::Start | ReservationError::Taken { .. } => "Choose another time.",
-        ReservationError::SpansOverlap => "Shorten the slots, or repeat them less often.",
-        ReservationError::UnknownReservation { .. } => "Check the calendar.",
-        ReservationError::NotSold { .. } => "Its seller can cancel the auction.",
-        ReservationError::NotHolder { .. } => "An operator can cancel the reservation.",
+        ReservationError::ModelName { .. } | ReservationError::Length => "Choose another value.",
+        ReservationError::Start
+        | ReservationError::Won { .. }
+        | ReservationError::Repeated { .. }
+        | ReservationError::TooSoon { .. } => "Choose another time.",
+        ReservationError::UnknownReservation { .. } => "Check the list of reservations.",
+        ReservationError::NotHolder { .. } => "Ask the holder.",
         ReservationError::Full { .. } => "Try again when other reservations have ended.",
     }
 }

@@ -87,7 +87,7 @@ impl From<CommandError> for ApiError {
             CommandError::Data(error) => ErrorCode::Unavailable { reason: error.to_string() },
             CommandError::NoNetwork => ErrorCode::NoNetwork,
             CommandError::SharedNetwork => ErrorCode::SharedNetwork,
-            CommandError::NoAlert => ErrorCode::NoActiveAlert,
+            CommandError::NoProblem => ErrorCode::NoOpenProblem,
             CommandError::Report(ReportError::UnknownParent { parent }) => {
                 ErrorCode::UnknownParent { parent }
             }

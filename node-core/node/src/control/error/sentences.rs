@@ -222,6 +222,11 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ErrorCode::MarketRejected { reason } => {
             ("No credits were moved.", sentence(reason), advice::market(reason))
         }
+        ErrorCode::Reserved { reason } => (
+            "Nothing was changed.",
+            format!("{reason}."),
+            "Choose another computer or time, or ask the holder.",
+        ),
         ErrorCode::SettingsRejected { reason } => {
             ("No setting was changed.", sentence(reason), advice::settings(reason))
         }
@@ -358,10 +363,10 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
             "Another member is in this network too.".into(),
             "Mark both computers as portable first.",
         ),
-        ErrorCode::NoActiveAlert => (
+        ErrorCode::NoOpenProblem => (
             "Nothing was changed.",
-            "The alert does not exist, or is resolved.".into(),
-            "Check the list of alerts.",
+            "That problem is no longer open.".into(),
+            "Check the list of problems.",
         ),
         ErrorCode::TooManyPoints { points, max } => (
             "The metrics were not read.",

@@ -1,73 +1,74 @@
 //! Commands about reservations and allowances.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
 use chrono::{DateTime, NaiveDateTime, NaiveTime, TimeZone as _};
 use chrono_tz::Tz;
+use covey_core::{Node, node::NodeView};
 use covey_os::clock;
+use covey_raft::{Freshness, ProposeError};
 use covey_state::{
+    cluster_state::ApplyError,
     economics::{
-        Economics, EconomicsCommand, EconomicsError, EconomicsResponse,
+        Economics, EconomicsError, EconomicsResponse,
         allowance::{AllowanceCommand, AllowanceView},
+        auction::AuctionView,
         reservation::{
-            ReservationCommand, ReservationError, ReservationOffer, ReservationTarget,
+            ActiveReservation, ReservationCommand, ReservationRequest, ReservationTarget,
             ReservationView,
         },
     },
     settings,
 };
-use covey_types::{Credits, Wall, account::Account};
+use covey_types::{
+    Credits, Name, NodeId, Wall, account::Account, agent::Placement, certificate::Role,
+};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::control::{
-    ApiResult, Control, ErrorCode,
-    core::{freshness, unexpected},
-    requests::requests_with,
+pub use crate::serve::reservations::format_local_time;
+use crate::{
+    control::{
+        ApiResult, Control, ErrorCode,
+        core::{freshness, unexpected},
+        requests::requests_with,
+    },
+    serve::reservations::{active_reservations, describe, held_by_other, local_zone, target_name},
 };
 
-/// Opens an auction for each of one or more time slots of a computer or a model.
+/// Reserves a computer or a model for this node's user. Time that nobody holds is free; time that
+/// another user got for free goes to an auction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
-pub struct OfferReservations {
+#[ts(optional_fields)]
+pub struct Reserve {
     pub target: ReservationTarget,
-    /// Start of the first slot: a time by RFC 3339; `2027-01-31 18:00` or `18:00` in the zone of
-    /// this computer; or a span from now, such as `2h`.
-    pub start: String,
-    /// Length of each slot, in milliseconds.
+    /// Start: a time by RFC 3339; `2027-01-31 18:00` or `18:00` in the zone of this computer; or a
+    /// span from now, such as `2h`. Default: now.
+    pub start: Option<String>,
+    /// Length, in milliseconds.
     pub length_ms: u64,
-    /// Number of slots, at most 100; default 1.
-    #[ts(optional)]
-    pub count: Option<u32>,
-    /// Time from the start of a slot to that of the next, in milliseconds; default `length_ms`.
-    #[ts(optional, as = "Option<u32>")]
-    pub every_ms: Option<u64>,
-    /// Name of the kind of the auctions, as listed by `auction.kinds`; default `english`.
-    #[ts(optional)]
-    pub kind: Option<String>,
-    /// Options of the kind by name; missing options have their defaults.
-    #[serde(default)]
-    #[ts(optional, as = "Option<BTreeMap<String, u32>>")]
-    pub options: BTreeMap<String, u64>,
+    /// Bid for time that another user holds, by default the lowest; also the limit up to which
+    /// later rivals are outbid automatically.
+    pub bid: Option<Credits>,
 }
 
-/// Offered reservations.
+/// State of the requested span.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-pub struct ReservationsOffered {
-    /// Numbers of the reservations, which are also those of their auctions.
-    pub reservations: Vec<u64>,
+pub struct Reserved {
+    /// Reservations of this node's user in the span.
+    pub reservations: Vec<ReservationView>,
+    /// Open auctions for parts of the span.
+    pub auctions: Vec<AuctionView>,
 }
 
-requests_with! {
-    {
-        /// Number of the reservation.
-        pub reservation: u64,
-    }
-    /// Gives up a reservation of this node's user, who pays for the rest of its time.
-    ReleaseReservation
-    /// Ends a sold reservation, and refunds the rest of its time unless it is that of this node's
-    /// user.
-    CancelReservation
+/// Gives up a reservation of this node's user, who gets half of the price of its rest back; or ends
+/// that of a computer that has left the cluster.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct ReleaseReservation {
+    /// Number of the reservation.
+    pub reservation: u64,
 }
 
 requests_with! {
@@ -77,7 +78,7 @@ requests_with! {
         #[ts(optional, as = "Option<bool>")]
         pub stale: bool,
     }
-    /// Lists the offered, sold and recently ended reservations by their start.
+    /// Lists the present, future and recently ended reservations by their start.
     ListReservations
     /// Lists the allowances.
     ListAllowances
@@ -95,47 +96,89 @@ pub struct SetAllowance {
     pub interval_ms: u64,
 }
 
-pub(crate) async fn offer_reservations(
-    control: &Control,
-    request: OfferReservations,
-) -> ApiResult<ReservationsOffered> {
-    let zone = iana_time_zone::get_timezone().ok().and_then(|zone| zone.parse().ok());
-    let first = parse_start(&request.start, clock::wall(), zone.unwrap_or(Tz::UTC))
-        .ok_or_else(|| ErrorCode::bad_value("start", &request.start))?;
-    let count = request.count.unwrap_or(1);
-    let max = ReservationOffer::MAX_SPANS;
-    if !usize::try_from(count).is_ok_and(|count| count <= max) {
-        return Err(EconomicsError::from(ReservationError::SpanCount { max }).into());
-    }
-    let every = Duration::from_millis(request.every_ms.unwrap_or(request.length_ms));
-    let offer = ReservationOffer {
-        lot: format!("Reservation of {}", target_name(control, &request.target).await?),
-        target: request.target,
-        starts: (0..count).map(|index| first + every.saturating_mul(index)).collect(),
-        length: Duration::from_millis(request.length_ms),
-        kind: request.kind.unwrap_or_else(|| "english".to_owned()),
-        options: request.options,
+pub(crate) async fn reserve(control: &Control, request: Reserve) -> ApiResult<Reserved> {
+    let Reserve { target, start, length_ms, bid } = request;
+    let parse = |text: String| {
+        parse_start(&text, clock::wall(), local_zone())
+            .ok_or_else(|| ErrorCode::bad_value("start", &text))
     };
-    let command = ReservationCommand::Offer(offer);
-    let response = control.caller.market.propose(command, None).await?;
-    let EconomicsResponse::Reservations(reservations) = response else {
+    let start = start.map(parse).transpose()?;
+
+    // A model is not checked: it may be on a computer that is off now.
+    let members = control.caller.read(Node::nodes).await?;
+    if let ReservationTarget::Computer(node) = target
+        && !members.iter().any(|member| member.id == node)
+    {
+        return Err(ErrorCode::UnknownNode { node }.into());
+    }
+
+    let lot = format!("Time on {}", target_name(&target, &members));
+    let length = Duration::from_millis(length_ms);
+    let request = ReservationRequest { target, start, length, lot, bid };
+    control.caller.market.begin_allowance().await?;
+    let response = propose(control, ReservationCommand::Reserve(request)).await?;
+    let EconomicsResponse::Reserved { reservations, auctions } = response else {
         return Err(unexpected(&response));
     };
-    Ok(ReservationsOffered { reservations })
+
+    let read_views = |economics: &Economics, raft_clock| {
+        let reservation = |number| economics.reservations().view(number, clock::wall());
+        let auction =
+            |number| Some(economics.auctions().get(number)?.view(number, raft_clock, false));
+        Reserved {
+            reservations: reservations.into_iter().filter_map(reservation).collect(),
+            auctions: auctions.into_iter().filter_map(auction).collect(),
+        }
+    };
+    Ok(control.caller.market.read(Freshness::Linearizable, read_views).await?)
 }
 
 pub(crate) async fn release_reservation(
     control: &Control,
     request: ReleaseReservation,
 ) -> ApiResult<()> {
-    record(control, ReservationCommand::Release { reservation: request.reservation }.into()).await
+    let ReleaseReservation { reservation } = request;
+    let holder = find(control, reservation).await?.map(|view| view.holder);
+    let has_left = move |node: &Node| holder.is_some_and(|holder| node.role_of(holder).is_none());
+
+    let command = if control.caller.read(has_left).await? {
+        ReservationCommand::Cancel { reservation }
+    } else {
+        ReservationCommand::Release { reservation }
+    };
+    propose(control, command).await.map(drop)
 }
 
-pub(crate) async fn cancel_reservation(
+/// Fails if this node's user directs an agent to computers that others have reserved: by `pin`, or
+/// by the labels of `placement`. An agent that is there already may be changed.
+pub(crate) async fn check_unreserved(
     control: &Control,
-    request: CancelReservation,
+    agent: &Name,
+    pin: Option<NodeId>,
+    placement: &Placement,
 ) -> ApiResult<()> {
-    record(control, ReservationCommand::Cancel { reservation: request.reservation }.into()).await
+    let consensus = &control.node.parts.consensus;
+    let Placement { labels, capabilities, .. } = placement;
+    let is_directed = pin.is_some() || !labels.is_empty() || !capabilities.is_empty();
+    if !is_directed || active_reservations(consensus).is_empty() {
+        return Ok(());
+    }
+
+    let views = control.view_now().await?;
+    let is_target = |node: &&NodeView| {
+        pin.is_none_or(|pin| pin == node.id)
+            && labels.iter().all(|(name, value)| node.labels.get(name) == Some(value))
+            && capabilities.iter().all(|name| node.labels.contains_key(name))
+    };
+    let obstacle = |node: &NodeView| {
+        let mut hosted = views.agents.iter().filter(|it| it.node == Some(node.id));
+        let is_there = hosted.any(|it| it.replica_of.as_ref().unwrap_or(&it.id) == agent);
+        held_by_other(consensus, node.id, control.node.id()).filter(|_| !is_there)
+    };
+    let obstacles: Option<Vec<_>> = views.nodes.iter().filter(is_target).map(obstacle).collect();
+
+    let Some(obstacle) = obstacles.unwrap_or_default().pop() else { return Ok(()) };
+    Err(ErrorCode::Reserved { reason: describe(&obstacle, &views.nodes) }.into())
 }
 
 pub(crate) async fn reservations(
@@ -149,36 +192,44 @@ pub(crate) async fn reservations(
 pub(crate) async fn set_allowance(control: &Control, request: SetAllowance) -> ApiResult<()> {
     let SetAllowance { to, amount, interval_ms } = request;
     let interval = Duration::from_millis(interval_ms);
-    record(control, AllowanceCommand::Set { to, amount, interval }.into()).await
+    control.caller.market.propose(AllowanceCommand::Set { to, amount, interval }, None).await?;
+    Ok(())
 }
 
 pub(crate) async fn allowances(
     control: &Control,
     request: ListAllowances,
 ) -> ApiResult<Vec<AllowanceView>> {
-    let read_views = |economics: &Economics, clock| economics.allowances().views(clock);
+    let members = control.caller.read(Node::nodes).await?;
+    let bidders = members.iter().filter(|member| member.role >= Role::Worker);
+    let users: Vec<Account> = bidders.map(|member| Account::Owner(member.id)).collect();
+
+    let read_views = |economics: &Economics, clock| economics.allowances().views(clock, &users);
     Ok(control.caller.market.read(freshness(request.stale), read_views).await?)
 }
 
-async fn record(control: &Control, command: EconomicsCommand) -> ApiResult<()> {
-    control.caller.market.propose(command, None).await?;
-    Ok(())
-}
-
-/// Returns the name of a target. A computer must be a member; a model may be on a computer that is
-/// off now.
-async fn target_name(control: &Control, target: &ReservationTarget) -> ApiResult<String> {
-    match target {
-        ReservationTarget::Computer(node) => {
-            let members = control.caller.read(covey_core::Node::nodes).await?;
-            let member = members.into_iter().find(|member| member.id == *node);
-            Ok(member.ok_or(ErrorCode::UnknownNode { node: *node })?.name)
-        }
-        ReservationTarget::Model(model) => Ok(model.clone()),
+/// Proposes a command. If a reservation stands in its way, the error names the holder.
+async fn propose(control: &Control, command: ReservationCommand) -> ApiResult<EconomicsResponse> {
+    let result = control.caller.market.propose(command, None).await;
+    if let Err(ProposeError::Refused(ApplyError::Economics(error))) = &result
+        && let EconomicsError::Reservation(error) = error
+        && let Some(number) = error.obstacle()
+        && let Some(ReservationView { terms, holder, .. }) = find(control, number).await?
+    {
+        let obstacle = ActiveReservation { target: terms.target, holder, end: terms.end };
+        let members = control.caller.read(Node::nodes).await?;
+        let reason = format!("{}, and {error}", describe(&obstacle, &members));
+        return Err(ErrorCode::Reserved { reason }.into());
     }
+    Ok(result?)
 }
 
-/// Parses [`OfferReservations::start`]. A time of day stands for its next occurrence.
+async fn find(control: &Control, number: u64) -> ApiResult<Option<ReservationView>> {
+    let read_view = |economics: &Economics, _| economics.reservations().view(number, clock::wall());
+    Ok(control.caller.market.read(Freshness::Linearizable, read_view).await?)
+}
+
+/// Parses [`Reserve::start`]. A time of day stands for its next occurrence.
 fn parse_start(text: &str, now: Wall, zone: Tz) -> Option<Wall> {
     if let Some(span) = settings::parse_span(text) {
         return Some(now + span);

@@ -1,29 +1,21 @@
 //! Exports metrics as text for other programs.
 
-use covey_core::monitor::{Metric, Point, SeriesQuery, SubjectSeries};
+use covey_core::monitor::{Metric, MetricKind, MetricRecord, Point};
 use covey_os::clock;
 use covey_types::{
     NodeId, Wall,
     alert::{MetricSubject, Subject},
 };
-use futures::future::try_join_all;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use ts_rs::TS;
 
 use super::{
-    ApiResult, Control, ErrorCode, MetricsWindow, live_members, select_metrics, series_in,
+    ApiResult, Control, HistoryRequest, history, select_metrics, series::peak_time, window,
 };
-use crate::{
-    base::csv,
-    observe::monitor::{MetricQuery, MetricResponse, SeriesSubjects},
-};
+use crate::{base::csv, observe::monitor::SeriesSources};
 
-/// Maximum number of points of one node, because an export is held in memory. With the default
-/// steps, it suffices for about 150 agents.
-const MAX_NODE_POINTS: u64 = 500_000;
-
-/// Exports the metrics of every member that is up.
+/// Exports the metrics of every member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(deny_unknown_fields)]
 #[ts(optional_fields)]
@@ -35,7 +27,7 @@ pub struct ExportMetrics {
     pub metrics: Option<Vec<Metric>>,
     /// Time span in seconds, up to now: default 900, at most 31 days.
     pub span_s: Option<u32>,
-    /// Length of a step in seconds: by default, a span has about 180 steps. Spans above 900 seconds
+    /// Length of a step in seconds: by default, a span has up to 180 steps. Spans above 20 minutes
     /// require whole minutes, and spans above two days whole quarters of an hour.
     pub step_s: Option<u32>,
 }
@@ -56,7 +48,7 @@ pub struct MetricsExport {
     /// Version of the columns.
     pub version: u32,
     pub text: String,
-    /// Members that did not reply, and are missing in the text.
+    /// Members that are missing in the text: they did not reply, and no member has a copy.
     pub silent: Vec<NodeId>,
 }
 
@@ -75,82 +67,24 @@ struct MetricsRow<'a> {
     point: Point,
 }
 
-/// Series of one node in a part of the exported range.
-struct SeriesPage {
-    /// Start of the first step, in seconds since the Unix epoch.
-    from: u64,
-    subjects: Vec<SubjectSeries>,
-}
-
 pub(crate) async fn export(control: &Control, request: ExportMetrics) -> ApiResult<MetricsExport> {
     let ExportMetrics { format, subject_kind, metrics, span_s, step_s } = request;
-    let window = MetricsWindow::new(clock::wall(), span_s, step_s)?;
-    let subject_kind = subject_kind.unwrap_or(MetricSubject::Node);
-    let subjects = if subject_kind == MetricSubject::Node {
-        SeriesSubjects::Node
-    } else {
-        SeriesSubjects::Agents
-    };
-    let includes_agent_defined = metrics.is_none();
-    let metrics = select_metrics(metrics, subject_kind)?;
-    let query = SeriesQuery { own: includes_agent_defined, ..window.to_query(metrics) };
-
-    let members = live_members(control).await?;
-    let reads: Vec<_> =
-        members.iter().map(|(node, _)| read_pages(control, *node, &subjects, &query)).collect();
-    let responses = try_join_all(reads).await?;
+    let window = window::until_now(clock::wall(), span_s, step_s)?;
+    let kind = subject_kind.unwrap_or(MetricSubject::Node);
+    let sources =
+        if kind == MetricSubject::Node { SeriesSources::Node } else { SeriesSources::Agents };
+    let own = metrics.is_none();
+    let request = HistoryRequest { sources, window, metrics: select_metrics(metrics, kind)?, own };
+    let histories = request.read(control, None).await?;
 
     let mut text = ExportText::new(format, window.step);
-    let mut silent = Vec::new();
-    for ((node, name), pages) in members.iter().zip(responses) {
-        let Some(pages) = pages else {
-            silent.push(*node);
-            continue;
-        };
-        for page in pages {
-            text.add_page((*node, name), &page, window.step);
+    for history in &histories {
+        for record in history.records() {
+            text.add_step((history.node, &history.name), record, &request.metrics);
         }
     }
+    let silent = history::missing(&histories);
     Ok(MetricsExport { version: MetricsExport::VERSION, text: text.finish(), silent })
-}
-
-/// Reads the series of a node in as many responses as they need, oldest first. Returns `None` if
-/// a response is missing.
-async fn read_pages(
-    control: &Control,
-    node: NodeId,
-    subjects: &SeriesSubjects,
-    query: &SeriesQuery,
-) -> ApiResult<Option<Vec<SeriesPage>>> {
-    let mut pages = Vec::new();
-    let mut steps_read = 0;
-    let mut steps_per_page = query.count;
-
-    while steps_read < query.count {
-        let from = query.from + u64::from(steps_read) * u64::from(query.step);
-        let count = steps_per_page.min(query.count - steps_read);
-        let range = SeriesQuery { from, count, ..query.clone() };
-        let request = MetricQuery::Series(subjects.clone(), range);
-
-        match control.node.parts.rpc.query(node, &request).await {
-            None => return Ok(None),
-            Some(MetricResponse::TooMuch { points, max }) if count == 1 => {
-                return Err(ErrorCode::TooManyPoints { points, max }.into());
-            }
-            Some(MetricResponse::TooMuch { points, .. }) => {
-                let points = (points / u64::from(count)).saturating_mul(query.count.into());
-                if points > MAX_NODE_POINTS {
-                    return Err(ErrorCode::TooManyPoints { points, max: MAX_NODE_POINTS }.into());
-                }
-                steps_per_page = count.div_ceil(2);
-            }
-            Some(response) => {
-                pages.push(SeriesPage { from, subjects: series_in(response) });
-                steps_read += count;
-            }
-        }
-    }
-    Ok(Some(pages))
 }
 
 /// Text of an export so far. As a tree of values, JSON would take several times the memory.
@@ -160,7 +94,8 @@ enum ExportText {
 }
 
 impl ExportText {
-    const HEADER: &str = "version,time,node,node_name,agent,metric,unit,min,mean,max,last\r\n";
+    const HEADER: &str =
+        "version,time,node,node_name,agent,metric,unit,min,mean,max,max_time,seconds,total\r\n";
 
     fn new(format: ExportFormat, step_s: u32) -> Self {
         match format {
@@ -172,15 +107,15 @@ impl ExportText {
         }
     }
 
-    /// Adds a row for each measured point of a page. `node` is the id and the name of its node.
-    fn add_page(&mut self, node: (NodeId, &str), page: &SeriesPage, step_s: u32) {
-        for SubjectSeries { subject, series } in &page.subjects {
-            for (metric, points) in series {
-                for (index, point) in (0_u64..).zip(points) {
-                    let Some(point) = *point else { continue };
-                    let at = Wall((page.from + index * u64::from(step_s)) * 1_000);
-                    self.add(&MetricsRow { at, node, subject, metric: *metric, point });
-                }
+    /// Adds a row for each point of a step. `node` is the id and the name of its node.
+    fn add_step(&mut self, node: (NodeId, &str), record: &MetricRecord, requested: &[Metric]) {
+        let at = Wall(record.at.saturating_mul(1_000));
+        for (source, summary) in &record.sources {
+            let Some(subject) = source.subject(node.0) else { continue };
+            let percentiles = requested.iter().filter(|metric| metric.kind() != MetricKind::Value);
+            for metric in summary.points.keys().chain(percentiles).copied() {
+                let Some(point) = summary.point(metric) else { continue };
+                self.add(&MetricsRow { at, node, subject: &subject, metric, point });
             }
         }
     }
@@ -188,7 +123,12 @@ impl ExportText {
     fn add(&mut self, row: &MetricsRow<'_>) {
         let MetricsRow { at, node: (node, name), subject, metric, point } = row;
         let agent = subject.agent().map(ToString::to_string);
-        let Point { min, mean, max, last } = *point;
+        let [min, mean, max] = [point.min, point.mean(), point.max];
+        let is_by_second = metric.kind() == MetricKind::Value;
+        let max_time = is_by_second.then(|| peak_time(at.0 / 1_000, *point).0);
+        let seconds = is_by_second.then_some(point.seconds);
+        let total = metric.is_rate().then_some(point.sum);
+
         match self {
             Self::Csv(text) => {
                 let fields = [
@@ -200,15 +140,17 @@ impl ExportText {
                     metric.name().to_owned(),
                     metric.unit().symbol().to_owned(),
                 ];
-                let values = [min, mean, max, last].map(|value| value.to_string());
-                text.push_str(&csv::row(fields.into_iter().chain(values)));
+                let values = [min, mean, max].map(|value| value.to_string());
+                let figures = [cell(max_time), cell(seconds), cell(total)];
+                text.push_str(&csv::row(fields.into_iter().chain(values).chain(figures)));
                 text.push_str("\r\n");
             }
             Self::Json(text) => {
                 let value = json!({
                     "time": at, "node": node, "node_name": name, "agent": agent,
                     "metric": metric.name(), "unit": metric.unit(),
-                    "min": min, "mean": mean, "max": max, "last": last,
+                    "min": min, "mean": mean, "max": max,
+                    "max_time": max_time, "seconds": seconds, "total": total,
                 });
                 if !text.ends_with('[') {
                     text.push(',');
@@ -224,6 +166,10 @@ impl ExportText {
             Self::Json(text) => text + "]}",
         }
     }
+}
+
+fn cell(value: Option<impl ToString>) -> String {
+    value.map(|value| value.to_string()).unwrap_or_default()
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use covey_types::{NodeId, alert::Subject};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiResult, Control, ErrorCode, live_members, query_nodes};
+use super::{ApiResult, Control, ErrorCode, live_members};
 use crate::observe::monitor::{MetricQuery, MetricResponse, MetricValue};
 
 /// Reads the latest value of every metric of every node and agent.
@@ -45,11 +45,10 @@ pub(crate) async fn now(control: &Control, request: GetMetricsNow) -> ApiResult<
             return Err(ErrorCode::bad_value("average_s", invalid_seconds.to_string()).into());
         }
     };
-    let nodes: Vec<NodeId> = match request.node {
-        Some(node) => vec![node],
-        None => live_members(control).await?.into_iter().map(|(node, _)| node).collect(),
-    };
-    let responses = query_nodes(control, &nodes, &query).await?;
+    let members = live_members(control).await?.into_iter().map(|(node, _)| node);
+    let nodes: Vec<NodeId> =
+        members.filter(|node| request.node.is_none_or(|chosen| chosen == *node)).collect();
+    let responses = control.node.parts.rpc.query_all(&nodes, &query).await;
     let rows = responses.into_iter().flat_map(|(node, response)| {
         let row = move |(subject, values)| MetricsNow { node, subject, values };
         subjects_in(response).into_iter().map(row)

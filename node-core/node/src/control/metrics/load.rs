@@ -1,21 +1,27 @@
 //! Compares the load of computers in a time range, and names its causes.
 
-use covey_core::monitor::Metric;
+use std::collections::{BTreeMap, BTreeSet};
+
+use covey_core::monitor::{Metric, MetricRecord, MetricSource, narrow};
 use covey_os::clock;
 use covey_types::{NodeId, Wall};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiResult, Control, ErrorCode, MetricsWindow, SeriesView, query_nodes, series_in};
-use crate::observe::monitor::{MetricQuery, MetricResponse, SeriesSubjects, Workload};
+use super::{ApiResult, Control, HistoryRequest, MemberHistory, SeriesSum, SeriesView, window};
+use crate::observe::monitor::{MetricsWindow, SeriesSources};
 
+/// Metrics from which the shares of workloads are computed.
+const WORKLOAD_METRICS: [Metric; 3] = [Metric::AgentCpu, Metric::AgentMemory, Metric::Memory];
 /// Metrics of the hardware of a computer.
-const HARDWARE_METRICS: [Metric; 9] = [
+const HARDWARE_METRICS: [Metric; 11] = [
     Metric::Cpu,
     Metric::GpuLoad,
     Metric::MemoryShare,
     Metric::GpuMemoryShare,
     Metric::DiskShare,
+    Metric::DiskRead,
+    Metric::DiskWrite,
     Metric::NetworkIn,
     Metric::NetworkOut,
     Metric::CpuTemperature,
@@ -52,57 +58,136 @@ pub struct LoadView {
 pub struct ComputerLoad {
     pub node: NodeId,
     pub name: String,
-    /// Logical CPUs.
-    pub cpus: u16,
-    /// `true` if the member replied.
+    /// `true` if the member itself replied.
     pub answered: bool,
+    /// End of the copy that was read instead; `None` if the member replied, or without a copy.
+    pub copy_until: Option<Wall>,
     /// Series of CPU, GPU, memory, disk, network and temperature; only those with a measurement.
     pub series: Vec<SeriesView>,
-    /// Agents and jobs with the highest CPU usage, the busiest first; `None` without a reply.
-    pub workloads: Option<Vec<Workload>>,
+    /// Disks that agents use, besides that of the data folder.
+    pub disks: Vec<DiskLoad>,
+    /// Workloads with the most CPU time or memory, ordered by CPU time.
+    pub workloads: Vec<Workload>,
+}
+
+/// Space on a disk.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
+pub struct DiskLoad {
+    pub mount_point: String,
+    /// Space in use, in percent.
+    pub used: SeriesView,
+}
+
+/// Usage of an agent, or of all jobs or other programs of one name, in a time range.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
+pub struct Workload {
+    pub kind: WorkloadKind,
+    /// Name. Jobs without a name have that of their program.
+    pub name: String,
+    /// Percent of all CPUs, averaged over the time in which the node ran; `None` if not measured.
+    pub cpu_percent: Option<f32>,
+    /// Highest resident memory in bytes; `None` if not measured.
+    pub memory_bytes: Option<f32>,
+    /// Percent of all CPUs in each step.
+    pub cpu: Vec<Option<f32>>,
+    /// Percent of the computer's memory in each step.
+    pub memory: Vec<Option<f32>>,
+}
+
+/// Kind of a workload.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum WorkloadKind {
+    /// Agent.
+    Agent,
+    /// Jobs of one name.
+    Job,
+    /// Processes of one name that Covey did not start, while they were busy.
+    Program,
 }
 
 pub(crate) async fn compare(control: &Control, request: GetLoad) -> ApiResult<LoadView> {
     let GetLoad { node, span_s, until } = request;
     let now = clock::wall();
-    let window = MetricsWindow::ending(now, until.unwrap_or(now), span_s)?;
-    let views = control.view_now().await?;
-    let mut members: Vec<_> =
-        views.nodes.iter().filter(|view| node.is_none_or(|node| node == view.id)).collect();
-    if let Some(node) = node.filter(|_| members.is_empty()) {
-        return Err(ErrorCode::bad_value("node", node.to_string()).into());
-    }
-    members.sort_by(|a, b| (&a.name, a.id).cmp(&(&b.name, b.id)));
-    let nodes: Vec<NodeId> = members.iter().map(|view| view.id).collect();
-    let series_query =
-        MetricQuery::Series(SeriesSubjects::Node, window.to_query(HARDWARE_METRICS.to_vec()));
-    let workload_query = MetricQuery::Workloads(window.to_query(Vec::new()));
-    let (series, workloads) = tokio::try_join!(
-        query_nodes(control, &nodes, &series_query),
-        query_nodes(control, &nodes, &workload_query),
-    )?;
-    let responses = series.into_iter().zip(workloads);
-    let computers =
-        members.into_iter().zip(responses).map(|(view, ((_, series), (_, workloads)))| {
-            ComputerLoad {
-                node: view.id,
-                name: view.name.clone(),
-                cpus: view.cpus,
-                answered: series.is_some(),
-                series: series.map(measured_series).unwrap_or_default(),
-                workloads: workloads.and_then(workloads_in),
-            }
-        });
-    let computers = computers.collect();
+    let window = window::ending(now, until.unwrap_or(now), span_s)?;
+
+    let histories = load_request(window).read(control, node).await?;
+    let computers = histories.into_iter().map(|history| computer_load(window, history)).collect();
     Ok(LoadView { from: window.start_time(), step_s: window.step, steps: window.count, computers })
 }
 
-fn measured_series(response: MetricResponse) -> Vec<SeriesView> {
-    let series = series_in(response).into_iter().flat_map(|subject| subject.series);
-    let measured = series.filter(|(_, points)| points.iter().any(Option::is_some));
-    measured.map(|(metric, points)| SeriesView::new(metric, &points)).collect()
+pub(super) fn load_request(window: MetricsWindow) -> HistoryRequest {
+    let metrics = HARDWARE_METRICS.into_iter().chain(WORKLOAD_METRICS).collect();
+    HistoryRequest { sources: SeriesSources::Load, window, metrics, own: false }
 }
 
-fn workloads_in(response: MetricResponse) -> Option<Vec<Workload>> {
-    if let MetricResponse::Workloads(workloads) = response { Some(workloads) } else { None }
+fn computer_load(window: MetricsWindow, history: MemberHistory) -> ComputerLoad {
+    let records = history.records();
+    let hardware = SeriesSum::of(window, records, &MetricSource::Node);
+    let series = HARDWARE_METRICS.into_iter().map(|metric| hardware.view(metric));
+
+    ComputerLoad {
+        series: series.filter(|series| series.summary.is_some()).collect(),
+        disks: disks(window, records),
+        workloads: workloads(window, records),
+        answered: history.is_from_member(),
+        copy_until: history.copy_until,
+        node: history.node,
+        name: history.name,
+    }
+}
+
+fn disks(window: MetricsWindow, records: &[MetricRecord]) -> Vec<DiskLoad> {
+    let sources: BTreeSet<_> = records.iter().flat_map(|record| record.sources.keys()).collect();
+    let disks = sources.into_iter().filter_map(|source| {
+        let MetricSource::Disk(mount_point) = source else { return None };
+        Some(DiskLoad {
+            mount_point: mount_point.clone(),
+            used: SeriesSum::of(window, records, source).view(Metric::DiskShare),
+        })
+    });
+    disks.collect()
+}
+
+pub(super) fn workloads(window: MetricsWindow, records: &[MetricRecord]) -> Vec<Workload> {
+    let mut whole = MetricRecord::new(window.from);
+    records.iter().for_each(|record| whole.add(record));
+    let steps: BTreeMap<u64, &MetricRecord> =
+        records.iter().map(|record| (record.at, record)).collect();
+
+    let workload = |source: &MetricSource| {
+        let (kind, name) = match source {
+            MetricSource::Agent(name) => (WorkloadKind::Agent, name.to_string()),
+            MetricSource::Job(name) => (WorkloadKind::Job, name.to_string()),
+            MetricSource::Program(name) => (WorkloadKind::Program, name.clone()),
+            MetricSource::Node | MetricSource::Disk(_) => return None,
+        };
+        Some(Workload {
+            kind,
+            name,
+            cpu_percent: cpu_share(&whole, source),
+            memory_bytes: whole.point(source, Metric::AgentMemory).map(|point| point.max),
+            cpu: window.steps().map(|at| cpu_share(steps.get(&at)?, source)).collect(),
+            memory: window.steps().map(|at| memory_share(steps.get(&at)?, source)).collect(),
+        })
+    };
+
+    let mut workloads: Vec<Workload> = whole.sources.keys().filter_map(workload).collect();
+    let cpu = |workload: &Workload| workload.cpu_percent.unwrap_or(-1.0);
+    workloads.sort_by(|left, right| cpu(right).total_cmp(&cpu(left)));
+    workloads
+}
+
+/// Returns the share of all CPUs in percent, over the seconds in which the node measured.
+fn cpu_share(record: &MetricRecord, source: &MetricSource) -> Option<f32> {
+    let seconds = record.point(&MetricSource::Node, Metric::Cpu)?.seconds;
+    let capacity = f64::from(seconds.max(1)) * f64::from(record.cpus.max(1));
+    Some(narrow(record.point(source, Metric::AgentCpu)?.sum / capacity))
+}
+
+/// Returns the share of the computer's memory in percent, over the same seconds.
+fn memory_share(record: &MetricRecord, source: &MetricSource) -> Option<f32> {
+    let used = record.point(&MetricSource::Node, Metric::Memory)?.sum;
+    let used_percent = record.point(&MetricSource::Node, Metric::MemoryShare)?.mean();
+    Some(narrow(record.point(source, Metric::AgentMemory)?.sum / used.max(1.0)) * used_percent)
 }

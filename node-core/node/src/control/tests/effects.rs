@@ -73,11 +73,15 @@ async fn every_command_has_its_documented_effect() {
     cluster::events(&otter).await;
     cluster::metrics(&otter).await;
     cluster::traces(&otter).await;
-    cluster::alerts(&otter).await;
+    cluster::problems(&otter).await;
     cluster::nodes(&otter).await;
     cluster::members([&otter, &heron, &wren]).await;
     otter.run("agent.remove", json!({ "name": "adder" })).await;
     otter.await_no_row("agent.list", "id", "adder").await;
+    for command in ["demo.start", "demo.end"] {
+        let without_program = otter.expect_error(command, json!({})).await;
+        assert!(matches!(without_program, ErrorCode::Unavailable { .. }), "{without_program:?}");
+    }
     otter.run("node.stop", json!({})).await;
     otter.control.stop_requested().await;
     let metrics_token = otter.run("metrics.token", json!({})).await;

@@ -3,14 +3,12 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_core::{
-    monitor::{AlertState, AlertView},
     node::NodeState,
     registry::{ChangeKind, ChangeView},
 };
 use covey_types::{
     NodeId, Wall,
     agent::{LogLine, LogStream},
-    alert::{AlertRule, Severity, Subject},
 };
 use serde_json::json;
 use tokio::time::{Instant, timeout};
@@ -50,7 +48,7 @@ impl Reader {
 #[tokio::test(start_paused = true)]
 async fn snapshot_and_patches_converge_under_random_changes() {
     for seed in 1..=20_u64 {
-        for topic in ["status", "nodes", "agents", "pairing", "alerts"] {
+        for topic in ["status", "nodes", "agents", "pairing"] {
             let views = FakeViews::new();
             let (mut subscription, viewport) = subscribe(&views, topic);
             let mut reader = Reader::default();
@@ -395,21 +393,6 @@ fn next_random(state: &mut u64) -> u64 {
     *state
 }
 
-fn alert(draw: u64) -> AlertView {
-    AlertView {
-        rule: AlertRule::Restarts,
-        subject: Subject::Agent(format!("agent-{draw}").parse().unwrap()),
-        severity: Severity::Critical,
-        state: AlertState::Active,
-        value: Some(4),
-        raised: Wall(1),
-        cleared: None,
-        acknowledged: None,
-        muted: None,
-        times: 1,
-    }
-}
-
 /// Makes a change to `views` that the random number `draw` selects.
 fn scramble(views: &mut Views, draw: u64) {
     let pick = draw / 8 % 5;
@@ -427,8 +410,6 @@ fn scramble(views: &mut Views, draw: u64) {
             // Toggles an optional field.
             agent.moving_to = if agent.moving_to.is_some() { None } else { Some(id) };
         }),
-        6 if pick == 0 => views.alerts.push(alert(draw)),
-        6 if pick == 1 => views.alerts.iter_mut().for_each(|alert| alert.cleared = Some(Wall(2))),
         6 => views.status.messages_per_s += 1,
         _ => views.pairing.nearby.clear(),
     }

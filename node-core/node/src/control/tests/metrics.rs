@@ -1,4 +1,4 @@
-//! Exports of metrics that exceed one response of a node.
+//! Exports of metrics of many agents.
 
 use std::collections::BTreeSet;
 
@@ -11,7 +11,7 @@ use super::{Control, ErrorCode, eventually, expect_error, lone_node, start};
 async fn export_with_the_defaults_has_each_value_of_many_agents_once() {
     const AGENTS: usize = 40;
     let (_site, control) = lone_node().await;
-    let begin_ms = clock::wall().0 / 5_000 * 5_000;
+    let begin_ms = clock::wall().0 / 10_000 * 10_000;
     for number in 0..AGENTS {
         start(&control, &format!("adder-{number}"), "counter").await;
     }

@@ -23,7 +23,7 @@ async fn node_without_quorum() -> (Site, Control) {
 /// Voters count as reachable for some seconds after they were cut off.
 #[tokio::test]
 async fn exclusive_agent_is_started_only_if_a_majority_answers() {
-    let (_site, control) = node_without_quorum().await;
+    let (_site, control) = Box::pin(node_without_quorum()).await;
     let mut exclusive = builtin("new", "echo");
     exclusive["spec"]["class"] = json!("exclusive");
 
@@ -37,7 +37,7 @@ async fn exclusive_agent_is_started_only_if_a_majority_answers() {
 /// The last known cluster state stays readable, and writes resume after a recovery.
 #[tokio::test]
 async fn without_a_majority_only_stale_reads_are_answered() {
-    let (_site, control) = node_without_quorum().await;
+    let (_site, control) = Box::pin(node_without_quorum()).await;
     let is_no_quorum = |problem: &ProblemView| problem.kind == ProblemKind::NoQuorum;
     until(&control, |views| views.status.problems.iter().any(is_no_quorum)).await;
     let read = async |stale: bool| {

@@ -68,6 +68,7 @@ pub(super) fn agent(name: &str) -> AgentView {
         owner: THIS,
         restarts: 0,
         last_exit: None,
+        last_exit_at: None,
         replica_of: None,
         waiting: Vec::new(),
         moving_to: None,
@@ -162,6 +163,5 @@ fn views() -> Views {
         pairing: PairingView { nearby: vec![nearby], ..PairingView::default() },
         events: vec![event(1), event(2)],
         traffic: Vec::new(),
-        alerts: Vec::new(),
     }
 }

@@ -6,6 +6,7 @@ use covey_state::{
     cluster_state::{ApplyResponse, ClusterState, StatePart},
     economics::{
         Economics, EconomicsCommand, EconomicsResponse, Party,
+        allowance::AllowanceCommand,
         auction::{self, AuctionOffer, OfferTaken},
     },
     request_key::IdempotencyKey,
@@ -141,6 +142,15 @@ impl Market {
         self.primitives.group().ok().map(|group| group.cluster())
     }
 
+    /// Begins the default allowance of this node's user, unless that user ever had one.
+    pub(crate) async fn begin_allowance(&self) -> Result<(), ProposeError> {
+        let account = Account::Owner(self.node());
+        if self.read_local(|economics, _| economics.allowances().contains(&account)) != Some(true) {
+            self.propose(AllowanceCommand::Begin, None).await?;
+        }
+        Ok(())
+    }
+
     /// Makes an offer.
     ///
     /// # Errors
@@ -155,6 +165,10 @@ impl Market {
         key: Option<IdempotencyKey>,
     ) -> Result<OfferTaken, MarketError> {
         self.check_offer(party, number, &offer)?;
+        if *party == TradingParty::Owner {
+            self.begin_allowance().await?;
+        }
+
         let offers = vec![(party.party(), offer)];
         let response =
             self.propose(auction::AuctionCommand::Offer { auction: number, offers }, key).await?;

@@ -12,6 +12,7 @@ use covey_state::{
         reservation::{ReservationCommand, ReservationTarget, ReservationView, Reservations},
     },
 };
+use covey_types::account::Account;
 use tokio::time::sleep;
 
 use crate::{
@@ -47,9 +48,7 @@ async fn run(base: Base, gateway: Gateway) {
 
 /// Makes the due reports, and returns the time until the next check; `None` if no report is planned.
 async fn report_due(base: &Base, stewardship: &Stewardship, gateway: &Gateway) -> Option<Duration> {
-    let read_schedule = |state: &ClusterState| {
-        state.economics().reservations().schedule(state.economics().auctions())
-    };
+    let read_schedule = |state: &ClusterState| state.economics().reservations().schedule();
     let Some(mut schedule) = stewardship.read_local(read_schedule) else {
         // The end of a replay of the log signals no change.
         return Some(MAX_CHECK_INTERVAL);
@@ -80,7 +79,7 @@ async fn is_available(
 ) -> bool {
     let target = &view.terms.target;
     let ReservationTarget::Computer(id) = *target else {
-        return view.holder.as_ref().is_some_and(|holder| gateway.serves_holder(target, holder));
+        return gateway.serves_holder(target, &Account::Owner(view.holder));
     };
     let takes_jobs = move |node: &Node| {
         node.nodes().iter().any(|member| member.id == id && member.scheduling.is_none())

@@ -31,7 +31,11 @@ pub(super) fn problem(name: &Name, runs: &VecDeque<ScheduledRun>) -> Option<Prob
         matches!(run.state, RunState::Done | RunState::Failed | RunState::Missed)
     };
     let last = runs.iter().rfind(is_concluded)?;
-    let problem = if last.state == RunState::Failed {
+    let is_cancelled = last.reason.as_ref().is_some_and(|reason| reason.as_str() == "cancelled");
+    let problem = if is_cancelled {
+        problem(ProblemKind::ScheduleFailed, format!("The last run of {name} was cancelled"), last)
+            .detail("Its work is not done until the next run.")
+    } else if last.state == RunState::Failed {
         problem(ProblemKind::ScheduleFailed, format!("Schedule {name} failed"), last)
             .detail(last.reason.as_ref().map_or("", |reason| reason.as_str()))
     } else if last.state == RunState::Missed && !is_open {

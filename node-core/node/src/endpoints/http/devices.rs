@@ -20,7 +20,7 @@ use super::{MAX_BODY_LEN, guard, panel, socket};
 use crate::{
     control::{
         ApiResult, Control, ErrorCode,
-        device::{check_command, with_devices},
+        device::{call_as_device, finish_pairing},
     },
     serve::https::DeviceKey,
 };
@@ -98,8 +98,7 @@ fn presented_key(headers: &HeaderMap) -> Option<&str> {
 /// Exchanges the pairing code, which is the bearer token of the request, for a key.
 async fn pair(State(control): State<Control>, headers: HeaderMap) -> ApiResult<Json<Value>> {
     let code = guard::bearer(&headers).ok_or(ErrorCode::Unauthorized)?.to_owned();
-    let key = with_devices(&control, move |devices| devices.finish_pairing(&code)).await?;
-    let key = key.ok_or(ErrorCode::Unauthorized)?;
+    let key = finish_pairing(control, code).await?;
     Ok(Json(json!({ "key": key })))
 }
 
@@ -109,8 +108,7 @@ async fn command(
     Path(name): Path<String>,
     body: Result<Bytes, BytesRejection>,
 ) -> ApiResult<Json<Value>> {
-    check_command(key.scope, &name)?;
-    super::command(Extension(control), Path(name), body).await
+    call_as_device(control, key, &name, super::parse_arguments(body)?).await.map(Json)
 }
 
 /// Opens a socket for subscriptions, whose topics every role may read.

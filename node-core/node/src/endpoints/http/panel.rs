@@ -17,7 +17,8 @@ struct File {
     data: &'static [u8],
 }
 
-pub(super) async fn serve(method: Method, uri: Uri, headers: HeaderMap) -> Response {
+/// Responds with a file of the panel. The caller has checked the `Host` header.
+pub async fn serve(method: Method, uri: Uri, headers: HeaderMap) -> Response {
     if method != Method::GET && method != Method::HEAD {
         return StatusCode::METHOD_NOT_ALLOWED.into_response();
     }

@@ -184,6 +184,7 @@ async fn begin(
         default: None,
         details: Some(details).filter(|details| !details.is_empty()),
         link: None,
+        session: None,
     };
     Ok(person::open_question(&caller.primitives.consensus, plan, None).await?.1)
 }

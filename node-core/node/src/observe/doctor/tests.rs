@@ -519,7 +519,6 @@ fn healthy() -> Case {
         pairing: PairingView::default(),
         events: Vec::new(),
         traffic: Vec::new(),
-        alerts: Vec::new(),
     };
     Case { evidence, views, config: DoctorConfig::default(), machine: MachineEvidence::default() }
 }

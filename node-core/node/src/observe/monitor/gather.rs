@@ -6,25 +6,21 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_core::monitor::{AgentVitals, Histogram, Metric, Sample, Vitals};
+use covey_core::monitor::{AgentVitals, Histogram, Metric, MetricSource, Recorder, Sample, Vitals};
 use covey_host::{AgentMeasure, Host, JobMeasure, MachineMeasure, Sampler};
 use covey_state::settings::Names;
 use covey_types::{
-    DurationExt as _, Epoch, Name, NodeId,
-    alert::Subject,
+    DurationExt as _, Name,
     node_summary::{GpuReading, MachineLoad, SensorReadings},
 };
 
 /// Collects metrics, and keeps the previous counters for rates.
 #[derive(Debug)]
 pub(super) struct MetricsCollector {
-    me: NodeId,
     sampler: Sampler,
     folder: PathBuf,
     host: Host,
     previous: Option<PreviousCounters>,
-    /// Number of collections so far; one runs each second.
-    seconds: u64,
 }
 
 /// Previous counters.
@@ -32,7 +28,7 @@ pub(super) struct MetricsCollector {
 struct PreviousCounters {
     at: Instant,
     machine: MachineMeasure,
-    agents: BTreeMap<Name, (Epoch, AgentMeasure)>,
+    agents: BTreeMap<Name, AgentMeasure>,
 }
 
 /// Metrics of one second.
@@ -41,54 +37,50 @@ pub(super) struct CollectedMetrics {
     pub(super) load: MachineLoad,
     pub(super) sensors: SensorReadings,
     pub(super) samples: Vec<Sample>,
-    /// Samples of jobs, which have the subjects and metrics of agents.
+    /// Samples of jobs, which have the metrics of agents.
     pub(super) jobs: Vec<Sample>,
+    /// CPU usage of everything but agents and jobs, in percent of one CPU.
+    pub(super) other_percent: f32,
     pub(super) vitals: Vitals,
     pub(super) agents: Vec<AgentMeasure>,
 }
 
 impl MetricsCollector {
-    /// Interval between reads of the response times, in seconds.
-    const LATENCY_SECONDS: u64 = 10;
-
-    pub(super) fn new(me: NodeId, sampler: Sampler, folder: PathBuf, host: Host) -> Self {
-        Self { me, sampler, folder, host, previous: None, seconds: 0 }
+    pub(super) fn new(sampler: Sampler, folder: PathBuf, host: Host) -> Self {
+        Self { sampler, folder, host, previous: None }
     }
 
     /// Collects the metrics. Agents in `excluded` get no samples of their own, and count only toward the
     /// node. Blocks for some milliseconds to read system files.
     pub(super) fn gather(
         &mut self,
+        second: u64,
         clock_offset: Option<i64>,
         excluded: &Names,
     ) -> CollectedMetrics {
-        self.seconds += 1;
         let machine = self.sampler.sample(&self.folder);
-        let instances = self.host.measure(self.seconds.is_multiple_of(Self::LATENCY_SECONDS));
+        // Response times are read in the last second of each slice.
+        let instances = self.host.measure((second + 1).is_multiple_of(Recorder::SLICE_SECONDS));
         let agents = oldest_of_each_name(instances);
         let jobs = self.host.measure_jobs();
         let now = Instant::now();
         let previous = self.previous.take();
         let span = previous.as_ref().map(|previous| now - previous.at);
-        let baseline = previous.as_ref().zip(span);
+        // The bytes of a long pause would make a peak in the second after it.
+        let short_span = span.filter(|span| span.as_secs() < Recorder::MAX_PAUSE_SECONDS);
+        let baseline = previous.as_ref().zip(short_span);
 
         let mut samples: Vec<Sample> = Vec::with_capacity(agents.len() + 1);
         let mut totals = AgentTotals::default();
         for agent in &agents {
-            let agent_baseline = baseline.and_then(|(previous, span)| {
-                let (epoch, agent_baseline) = previous.agents.get(&agent.name)?;
-                (*epoch == agent.epoch).then_some((agent_baseline, span))
-            });
-            let sample = totals.sample(agent, agent_baseline);
+            let old = previous.as_ref().and_then(|previous| previous.agents.get(&agent.name));
+            let sample = totals.sample(agent, old.filter(|old| old.epoch == agent.epoch));
             samples.extend((!excluded.has(&agent.name)).then_some(sample));
         }
         let mut values =
             machine_metrics(&machine, baseline.map(|(previous, span)| (&previous.machine, span)));
         values.push((Metric::Agents, to_f32(agents.len() as u64)));
-        if span.is_some() {
-            values.push((Metric::Messages, totals.messages));
-            values.push((Metric::Errors, totals.errors));
-        }
+        values.extend([(Metric::Messages, totals.messages), (Metric::Errors, totals.errors)]);
         let offset = clock_offset.map(millis);
         values.extend(offset.map(|offset| (Metric::ClockOffset, offset)));
         let value_of = |target_metric: Metric| {
@@ -107,20 +99,27 @@ impl MetricsCollector {
             readings: Vec::new(),
         };
         let load = machine.load;
-        let sensors = sensor_readings(
-            &machine,
-            value_of(Metric::NetworkIn).zip(value_of(Metric::NetworkOut)),
-        );
-        let jobs =
+        let network = value_of(Metric::NetworkIn).zip(value_of(Metric::NetworkOut)).zip(span);
+        let network =
+            network.map(|((received, sent), span)| (received + sent) / span.as_secs_f32());
+        let sensors = sensor_readings(&machine, network);
+
+        let jobs: Vec<Sample> =
             jobs.into_iter().filter_map(|(name, job)| Some(job_sample(name, job, span?))).collect();
+        let other_percent = machine.busy - cpu_percent(&samples) - cpu_percent(&jobs);
         let latency = (!totals.latency.is_empty()).then_some(totals.latency);
-        samples.push(Sample { subject: Subject::Node(self.me), values, latency });
-        let counters =
-            agents.iter().map(|agent| (agent.name.clone(), (agent.epoch, agent.clone())));
+        samples.push(Sample { source: MetricSource::Node, values, latency });
+        let counters = agents.iter().map(|agent| (agent.name.clone(), agent.clone()));
         self.previous = Some(PreviousCounters { at: now, machine, agents: counters.collect() });
         let agents = agents.into_iter().filter(|agent| !excluded.has(&agent.name)).collect();
-        CollectedMetrics { load, sensors, samples, jobs, vitals, agents }
+        CollectedMetrics { load, sensors, samples, jobs, other_percent, vitals, agents }
     }
+}
+
+/// Sums the CPU usage of agents or jobs.
+fn cpu_percent(samples: &[Sample]) -> f32 {
+    let values = samples.iter().flat_map(|sample| &sample.values);
+    values.filter(|(metric, _)| *metric == Metric::AgentCpu).map(|(_, value)| value).sum()
 }
 
 /// Keeps one instance of each agent. During an update, a new instance runs beside the old one.
@@ -140,11 +139,7 @@ struct AgentTotals {
 
 impl AgentTotals {
     /// Returns the sample of an agent, given the previous counters of the same instance.
-    fn sample(
-        &mut self,
-        agent: &AgentMeasure,
-        baseline: Option<(&AgentMeasure, Duration)>,
-    ) -> Sample {
+    fn sample(&mut self, agent: &AgentMeasure, old: Option<&AgentMeasure>) -> Sample {
         let mut values = vec![(Metric::AgentRestarts, to_f32(agent.crashes))];
         if agent.accepts_calls {
             values.push((Metric::AgentMailbox, to_f32(agent.mailbox.0.into())));
@@ -152,26 +147,22 @@ impl AgentTotals {
         if let Some(kib) = agent.memory_kib {
             values.push((Metric::AgentMemory, to_f32(kib.saturating_mul(1_024))));
         }
-        // Rates need previous counters of the same instance.
-        if let Some((old_measure, span)) = baseline {
-            let messages = rate(agent.calls, old_measure.calls, span);
-            let errors = rate(agent.failed, old_measure.failed, span);
-            if agent.accepts_calls {
-                values.push((Metric::AgentMessages, messages));
-                values.push((Metric::AgentErrors, errors));
-            }
-            self.messages += messages;
-            self.errors += errors;
-            if let Some((cpu_ms, old_cpu_ms)) = agent.cpu_ms.zip(old_measure.cpu_ms) {
-                // Milliseconds of CPU time per second, divided by 10, are percent of one CPU.
-                values.push((Metric::AgentCpu, rate(cpu_ms, old_cpu_ms, span) / 10.0));
-            }
+        values.extend(agent.cpu_us_per_s.map(|us| (Metric::AgentCpu, to_f32(us) / 10_000.0)));
+
+        // The counters of a new instance start at zero.
+        let messages = increase(agent.calls, old.map_or(0, |old| old.calls));
+        let errors = increase(agent.failed, old.map_or(0, |old| old.failed));
+        if agent.accepts_calls {
+            values.extend([(Metric::AgentMessages, messages), (Metric::AgentErrors, errors)]);
         }
+
+        self.messages += messages;
+        self.errors += errors;
         if let Some(latency) = &agent.latency {
             self.latency.merge(latency);
         }
-        let subject = Subject::Agent(agent.name.clone());
-        Sample { subject, values, latency: agent.latency.clone() }
+        let source = MetricSource::Agent(agent.name.clone());
+        Sample { source, values, latency: agent.latency.clone() }
     }
 }
 
@@ -201,7 +192,7 @@ fn machine_metrics(
         let new = new.as_millis();
         let old = old.as_millis();
         let ms = u64::try_from(new.saturating_sub(old)).unwrap_or(0);
-        values.push((Metric::ProcessCpu, rate(ms, 0, span) / 10.0));
+        values.push((Metric::ProcessCpu, cpu_share(ms, span)));
     }
     let pairs = [
         (machine.disks.zip(previous.disks), [Metric::DiskRead, Metric::DiskWrite]),
@@ -209,8 +200,8 @@ fn machine_metrics(
     ];
     for (counters, [first, second]) in pairs {
         if let Some((new, old)) = counters {
-            values.push((first, rate(new.0, old.0, span)));
-            values.push((second, rate(new.1, old.1, span)));
+            values.push((first, increase(new.0, old.0)));
+            values.push((second, increase(new.1, old.1)));
         }
     }
     values
@@ -233,25 +224,25 @@ fn gpu_metrics(gpus: &[GpuReading]) -> Vec<(Metric, f32)> {
     values.into_iter().filter_map(|(metric, value)| Some((metric, value?))).collect()
 }
 
-/// Returns the readings that the node publishes; `network` has the received and the sent rate.
-fn sensor_readings(machine: &MachineMeasure, network: Option<(f32, f32)>) -> SensorReadings {
+/// Returns the readings that the node publishes; `network` is in bytes per second.
+fn sensor_readings(machine: &MachineMeasure, network: Option<f32>) -> SensorReadings {
     let mib = |bytes: u64| u32::try_from(bytes >> 20).unwrap_or(u32::MAX);
     let volume = machine.volume.filter(|(_, total)| *total > 0);
     SensorReadings {
         temperature_c: machine.temperature_c,
         disk_mib: volume.map(|(_, total)| mib(total)),
         disk_used_mib: volume.map(|(free, total)| mib(total.saturating_sub(free))),
-        network_bytes_per_s: network.map(|(received, sent)| whole(received + sent)),
+        network_bytes_per_s: network.map(whole),
         gpus: machine.gpus.clone(),
     }
 }
 
 /// Returns the sample of the jobs of one name, whose usage was measured over `span`.
 fn job_sample(name: Name, job: JobMeasure, span: Duration) -> Sample {
-    let cpu = job.cpu.map(|cpu| (Metric::AgentCpu, rate(cpu.saturating_millis(), 0, span) / 10.0));
+    let cpu = job.cpu.map(|cpu| (Metric::AgentCpu, cpu_share(cpu.saturating_millis(), span)));
     let memory = job.memory_kib.map(|kib| (Metric::AgentMemory, to_f32(kib.saturating_mul(1_024))));
     let values = cpu.into_iter().chain(memory).collect();
-    Sample { subject: Subject::Agent(name), values, latency: None }
+    Sample { source: MetricSource::Job(name), values, latency: None }
 }
 
 #[expect(
@@ -272,12 +263,17 @@ fn vitals_of(agent: &AgentMeasure) -> AgentVitals {
     }
 }
 
-/// Returns the rate per second; zero after a counter reset.
-fn rate(count_now: u64, count_before: u64, span: Duration) -> f32 {
-    to_f32(count_now.saturating_sub(count_before)) / span.as_secs_f32().max(0.001)
+/// Returns the increase of a counter; zero after a reset.
+fn increase(count_now: u64, count_before: u64) -> f32 {
+    to_f32(count_now.saturating_sub(count_before))
 }
 
-fn percent(part: u64, total: u64) -> Option<f32> {
+/// Returns the CPU time of a span in percent of one CPU.
+fn cpu_share(cpu_ms: u64, span: Duration) -> f32 {
+    to_f32(cpu_ms) / span.as_secs_f32().max(0.001) / 10.0
+}
+
+pub(super) fn percent(part: u64, total: u64) -> Option<f32> {
     (total > 0).then(|| to_f32(part) / to_f32(total) * 100.0)
 }
 

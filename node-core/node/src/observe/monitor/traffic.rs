@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Instant};
 
-use covey_core::monitor::{Metric, Sample};
+use covey_core::monitor::{Metric, MetricSource, Sample};
 use covey_state::settings::Names;
 use covey_types::{
     Name,
@@ -24,55 +24,68 @@ const CLASSES: [(Metric, &str); 4] = [
     (Metric::AgentServerErrors, "5xx"),
 ];
 
-/// Adds the traffic of the agents on this node to their samples, and adds samples for the
-/// unavailable agents that this node records.
+/// Adds the traffic of the agents on this node to their samples, and adds samples for the other
+/// agents whose requests this node records.
 pub(super) fn add_traffic(
     collected: &mut CollectedMetrics,
     table: &TrafficTable,
     excluded: &Names,
 ) {
     let mut loads = table.loads(Instant::now());
-    let mut latencies = table.take_latency();
+    let mut unrecorded = table.take_unrecorded();
     let CollectedMetrics { samples, vitals, agents, .. } = collected;
+
     // The samples of agents come first, in the order of their counters.
     for (sample, agent) in samples.iter_mut().zip(agents) {
         let load = loads.remove(&agent.name).unwrap_or_default();
-        add_values(&mut sample.values, agent.kind, &load);
+        let traffic = unrecorded.remove(&agent.name).unwrap_or_default();
+        add_values(&mut sample.values, agent.kind, &traffic.counts, load.connections);
         vitals.readings.extend(error_reading(&agent.name, &load));
-        if let Some(latency) = latencies.remove(&agent.name) {
-            sample.latency.get_or_insert_default().merge(&latency);
-            agent.latency.get_or_insert_default().merge(&latency);
+        if !traffic.latency.is_empty() {
+            sample.latency.get_or_insert_default().merge(&traffic.latency);
+            agent.latency.get_or_insert_default().merge(&traffic.latency);
         }
     }
-    for (agent, load) in loads {
-        if load.is_adopted && load.minute.errors() > 0 && !excluded.has(&agent) {
-            let mut values = Vec::new();
-            add_values(&mut values, AgentKind::Web, &load);
-            vitals.readings.extend(error_reading(&agent, &load));
-            let latency = latencies.remove(&agent);
-            samples.push(Sample { subject: Subject::Agent(agent), values, latency });
+
+    for (agent, load) in &loads {
+        if load.is_adopted && load.minute.errors() > 0 && !excluded.has(agent) {
+            vitals.readings.extend(error_reading(agent, load));
+            unrecorded.entry(agent.clone()).or_default();
         }
+    }
+
+    for (agent, traffic) in unrecorded.into_iter().filter(|(agent, _)| !excluded.has(agent)) {
+        let kind = if traffic.counts.tokens > 0 { AgentKind::Model } else { AgentKind::Web };
+        let connections = loads.get(&agent).map_or(0, |load| load.connections);
+        let mut values = Vec::new();
+        add_values(&mut values, kind, &traffic.counts, connections);
+        let latency = Some(traffic.latency);
+        samples.push(Sample { source: MetricSource::Agent(agent), values, latency });
     }
 }
 
 /// Adds the metrics that apply to the kind. Failed requests and failed messages share a metric.
-fn add_values(values: &mut Vec<(Metric, f32)>, kind: AgentKind, load: &AgentLoad) {
-    let rate = |count: u64| to_f32(count) / AgentLoad::RATE_WINDOW.as_secs_f32();
+fn add_values(
+    values: &mut Vec<(Metric, f32)>,
+    kind: AgentKind,
+    counts: &TrafficCounts,
+    connections: u32,
+) {
     if kind.serves_requests() {
-        values.push((Metric::AgentRequests, rate(load.recent.requests())));
-        let classes = CLASSES.into_iter().zip(load.recent.responses);
-        values.extend(classes.map(|((metric, _), count)| (metric, rate(count))));
-        let errors = rate(load.recent.errors());
+        values.push((Metric::AgentRequests, to_f32(counts.requests())));
+        let classes = CLASSES.into_iter().zip(counts.responses);
+        values.extend(classes.map(|((metric, _), count)| (metric, to_f32(count))));
+        let errors = to_f32(counts.errors());
         match values.iter_mut().find(|(metric, _)| *metric == Metric::AgentErrors) {
             Some((_, failed_messages)) => *failed_messages += errors,
             None => values.push((Metric::AgentErrors, errors)),
         }
     }
     if kind.has_connections() {
-        values.push((Metric::AgentConnections, to_f32(load.connections.into())));
+        values.push((Metric::AgentConnections, to_f32(connections.into())));
     }
     if kind == AgentKind::Model {
-        values.push((Metric::AgentTokens, rate(load.recent.tokens)));
+        values.push((Metric::AgentTokens, to_f32(counts.tokens)));
     }
 }
 
@@ -106,10 +119,9 @@ mod tests {
 
     #[test]
     fn agent_gets_only_the_metrics_of_its_kind() {
-        let mut load = AgentLoad { connections: 2, ..AgentLoad::default() };
-        load.recent.responses = [15, 0, 0, 5];
+        let counts = TrafficCounts { responses: [3, 0, 0, 1], ..TrafficCounts::default() };
         let values = |kind, mut values| {
-            add_values(&mut values, kind, &load);
+            add_values(&mut values, kind, &counts, 2);
             values
         };
 

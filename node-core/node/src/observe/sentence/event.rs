@@ -13,14 +13,13 @@ use covey_types::{
     lease::{LeaseHolder, LockKey, LockKind},
     name_claim::{NameBackend, Precedence},
     scope::ReplicationScope,
+    secret::SecretName,
 };
 
 use super::{
     Sentence,
     SentencePart::{Auction, Schedule, Session},
-    agent,
-    alert::{alert_raised, alert_resolved, alert_title},
-    count_noun, duration,
+    agent, count_noun, duration,
 };
 
 /// Describes how often a coalesced event occurred, or how much earlier a single event occurred that
@@ -125,16 +124,16 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         EventKind::AgentRemoved { name } => sentence![origin, " removed ", agent(name)],
         EventKind::AgentPlaced { name, reason } => {
             let reason = match reason {
-                PlacementReason::Unplaced => "not running",
+                PlacementReason::Unplaced => "",
                 PlacementReason::NodeDown => "its computer went offline",
-                PlacementReason::Restart => "restart",
-                PlacementReason::Requested => "requested",
+                PlacementReason::Restart => "it is being restarted",
+                PlacementReason::Requested => "on request",
                 PlacementReason::Relation => "a related agent stopped",
-                PlacementReason::Update => "another version",
-                PlacementReason::Spare => "as a spare, while its computer does not answer",
+                PlacementReason::Update => "its version has changed",
+                PlacementReason::Spare => "as a standby, while its computer does not answer",
                 PlacementReason::Attached => "its containers kept running while Covey restarted",
             };
-            sentence![agent(name), " starts on ", origin, ": ", reason]
+            sentence![agent(name), " starts on ", origin, detail(reason)]
         }
         EventKind::AgentStarted { name } => sentence![agent(name), " runs on ", origin],
         EventKind::AgentExited { name, reason, next } => agent_exited(name, origin, reason, *next),
@@ -275,7 +274,18 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         EventKind::SettingsDropped { change, reason } => {
             sentence![origin, format!(" dropped a queued change: {change}; {reason}")]
         }
-        EventKind::SecretSet { name } => sentence![origin, format!(" set the secret {name}")],
+        EventKind::SecretSet { name } => sentence![origin, " set ", secret(name)],
+        EventKind::DevicePaired { device, role } => {
+            sentence![format!("Device {device} was paired with "), origin, format!(" as {role}")]
+        }
+        EventKind::DeviceRevoked { device } => {
+            sentence![origin, format!(" revoked the device {device}")]
+        }
+        EventKind::DeviceRequested { device, action, target } => {
+            let target = target.as_ref().map(|target| format!(" ({})", target.as_str()));
+            let sender = sentence![format!("Device {device} asked "), origin];
+            sentence![sender, detail(action), target.unwrap_or_default()]
+        }
         EventKind::AssistantCalled { client, agent: server, tool, outcome } => {
             let server = server.as_ref().map(|name| sentence![" of ", agent(name)]);
             let outcome = match outcome {
@@ -288,10 +298,10 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![caller, " called ", tool.as_str(), server.unwrap_or_default(), outcome]
         }
         EventKind::SecretShared { name } => {
-            sentence![origin, format!(" changed who can read the secret {name}")]
+            sentence![origin, " changed who can read ", secret(name)]
         }
         EventKind::SecretRemoved { name } => {
-            sentence![origin, format!(" removed the secret {name}")]
+            sentence![origin, " removed ", secret(name)]
         }
         EventKind::RateReset { operation, actor } => {
             let actor = actor.as_ref().map(|actor| format!(" for {actor}")).unwrap_or_default();
@@ -390,6 +400,18 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         EventKind::AuctionClosed { auction, lot, winner: None, .. } => {
             sentence!["Auction ", Auction(*auction), " ended: ", lot.as_str(), " not sold"]
         }
+        EventKind::AuctionClosed {
+            auction,
+            lot,
+            winner: Some(winner),
+            price,
+            seller: Account::Fees,
+            ..
+        } => {
+            let price = count_noun(price.unwrap_or_default().get(), "credit");
+            let sale = format!(" won {} for {price}", lot.as_str());
+            sentence!["Auction ", Auction(*auction), ": ", account(winner), sale]
+        }
         EventKind::AuctionClosed { auction, lot, winner: Some(winner), price, seller, .. } => {
             let price = count_noun(price.unwrap_or_default().get(), "credit");
             let sale = format!(" bought {} for {price} from ", lot.as_str());
@@ -400,9 +422,9 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence!["Auction ", Auction(*auction), cancel_text, detail(reason.as_str())]
         }
 
-        EventKind::SessionStarted { session, protocol, participants, subject } => {
+        EventKind::SessionStarted { session, participants, subject, .. } => {
             let count = count_noun(*participants, "participant");
-            let start_text = format!(" started, {} with {count}", protocol.replace('_', " "));
+            let start_text = format!(" started with {count}");
             sentence!["Session ", Session(*session), start_text, detail(subject.as_str())]
         }
         EventKind::SessionEnded { session, outcome, summary, .. } => {
@@ -417,9 +439,12 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             };
             sentence!["Session ", Session(*session), outcome, detail(summary.as_str())]
         }
-        EventKind::PersonAsked { question, text, agent: asker } => {
-            let asker = asker.as_ref().map_or(sentence!["A program"], program);
-            sentence![asker, format!(" asked people, question {question}"), detail(text.as_str())]
+        EventKind::PersonAsked { question, text, agent: None } => {
+            sentence![format!("Question {question} asked"), detail(text.as_str())]
+        }
+        EventKind::PersonAsked { question, text, agent: Some(asker) } => {
+            let action = format!(" asked people, question {question}");
+            sentence![program(asker), action, detail(text.as_str())]
         }
         EventKind::PersonAnswered { question, answer, in_time } => {
             let outcome = if *in_time { "answered" } else { "not answered in time" };
@@ -441,17 +466,14 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
             sentence![format!("Workflow {workflow} failed"), detail(reason.as_str())]
         }
 
-        EventKind::AlertRaised { rule, subject, value, .. } => alert_raised(*rule, subject, *value),
-        EventKind::AlertCleared { rule, subject, .. } => alert_resolved(*rule, subject),
-        EventKind::AlertMuted { rule, subject, until } => {
-            let until = until.as_ref().map(|until| sentence![", until ", until]);
-            sentence!["Alert silenced: ", alert_title(*rule, subject), until.unwrap_or_default()]
+        EventKind::ProblemOpened { text, .. } | EventKind::ProblemEnded { text, .. } => {
+            sentence![text.as_str().to_owned()]
         }
-        EventKind::AlertUnmuted { rule, subject } => {
-            sentence!["Alert no longer silenced: ", alert_title(*rule, subject)]
+        EventKind::ProblemDismissed { text, .. } => {
+            sentence![origin, format!(" dismissed “{}”", text.as_str())]
         }
-        EventKind::AlertAcknowledged { rule, subject } => {
-            sentence!["Acknowledged: ", alert_title(*rule, subject)]
+        EventKind::ProblemRestored { text, .. } => {
+            sentence![origin, format!(" no longer dismisses “{}”", text.as_str())]
         }
 
         EventKind::Reported(app_event) => {
@@ -461,6 +483,15 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         EventKind::Extended(unknown) => {
             sentence![origin, " recorded an event of a later version: ", unknown.text()]
         }
+    }
+}
+
+/// Names a secret. One that Covey made for a setting has a random name, which tells nobody anything.
+fn secret(name: &SecretName) -> String {
+    match name.as_str().split_once("/CREDENTIAL_") {
+        Some(("alerts.notify", _)) => "a private address for notifications".to_owned(),
+        Some((setting, _)) => format!("the password of the setting {setting}"),
+        None => format!("the secret {name}"),
     }
 }
 

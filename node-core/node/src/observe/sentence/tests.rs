@@ -1,7 +1,6 @@
 //! Wording of events and alerts, and its encoding.
 
 use covey_types::{
-    alert::{AlertRule, ProblemKind, Subject},
     event::{EventKind, EventRecord},
     hlc::Stamp,
 };
@@ -26,6 +25,15 @@ fn references_are_objects_between_plain_text() {
     ]);
     assert_eq!(json!(sentence), parts);
     assert_eq!(serde_json::from_value::<Sentence>(parts).unwrap(), sentence);
+}
+
+#[test]
+fn first_start_and_generated_secret_need_no_internal_term() {
+    let start = json!({ "kind": "agent_placed", "name": "bell", "reason": "unplaced" });
+    let secret = json!({ "kind": "secret_set", "name": "alerts.notify/CREDENTIAL_a51e1393" });
+
+    assert_eq!(text(&start), "bell starts on studio");
+    assert_eq!(text(&secret), "studio set a private address for notifications");
 }
 
 #[test]
@@ -96,25 +104,6 @@ fn event_of_a_later_version_is_shown_verbatim() {
     assert_eq!(
         text(&json!({ "kind": "agent_cloned" })),
         r#"studio recorded an event of a later version: {"kind":"agent_cloned"}"#
-    );
-}
-
-#[test]
-fn alert_is_named_after_its_rule_or_its_problem() {
-    let alert_text = |rule, subject, value| alert_raised(rule, &subject, value).to_text(studio);
-    let name = |text| Name::new(text).unwrap();
-    let custom_rule = AlertRule::Own("late".parse().unwrap());
-    let problem_rule = AlertRule::Problem(ProblemKind::ScheduleFailed);
-
-    assert_eq!(
-        alert_text(AlertRule::Cpu, Subject::Node(ORIGIN), Some(97)),
-        "High CPU on studio: 97 %"
-    );
-    assert_eq!(alert_text(AlertRule::NodeLost, Subject::Node(ORIGIN), None), "studio is offline");
-    assert_eq!(alert_text(custom_rule, Subject::Agent(name("worker")), None), "late on worker");
-    assert_eq!(
-        alert_text(problem_rule, Subject::Schedule(name("backup")), None),
-        "Schedule failed: backup"
     );
 }
 

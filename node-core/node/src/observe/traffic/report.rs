@@ -9,11 +9,20 @@ use crate::rpc::PeerQuery;
 
 /// Traffic that entered the cluster by one node since the previous report of that node.
 ///
-/// A report is sent once. A member that misses a report lacks the counts of that second.
+/// A report is repeated only to the recorders of its entries. Any other member that misses it lacks
+/// that second in its figures of the last minute.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct TrafficReport {
     /// Agents and replicas with traffic; a name may occur several times.
     pub(crate) agents: Vec<(Name, TrafficEntry)>,
+    /// Time of the report in microseconds, by which a repetition is recognised.
+    pub(crate) id: u64,
+}
+
+impl TrafficReport {
+    /// Number of reports that a sender keeps for repetition: two minutes, longer than a silent
+    /// member stays up. Beyond it, the oldest report is dropped.
+    pub(crate) const MAX_PENDING: usize = 120;
 }
 
 impl PeerQuery for TrafficReport {
@@ -33,8 +42,10 @@ pub(crate) struct TrafficEntry {
     pub(crate) latency_sum_ns: u64,
     /// Open TCP connections, upgraded connections, and requests in flight.
     pub(crate) connections: u32,
-    /// Member that records the metrics of the agent because no node runs the agent.
+    /// The one member that adds this entry to its history: the agent's node, if there is one.
     pub(crate) recorder: Option<NodeId>,
+    /// `true` if no node runs the agent.
+    pub(crate) is_unavailable: bool,
 }
 
 /// Responses and tokens of a period.

@@ -32,6 +32,16 @@ struct TrafficState {
     agents: BTreeMap<Name, RecentTraffic>,
     /// Counts of the requests that entered by this node since its start.
     totals: BTreeMap<Name, TrafficCounts>,
+    unrecorded: BTreeMap<Name, UnrecordedTraffic>,
+    /// Ids of the latest reports of each member, newest first.
+    seen: BTreeMap<NodeId, VecDeque<u64>>,
+}
+
+/// Traffic of an agent that this node has yet to add to its history.
+#[derive(Debug, Default)]
+pub(crate) struct UnrecordedTraffic {
+    pub(crate) counts: TrafficCounts,
+    pub(crate) latency: Histogram,
 }
 
 #[derive(Debug, Default)]
@@ -40,8 +50,6 @@ struct RecentTraffic {
     reports: VecDeque<(Instant, TrafficCounts)>,
     /// Open connections by the node of their entry, with the time of the report.
     connections: BTreeMap<NodeId, (Instant, u32)>,
-    /// Response times since the last [`TrafficTable::take_latency`].
-    latency: Histogram,
     /// `true` if this node records the metrics although it does not run the agent.
     is_adopted: bool,
 }
@@ -51,8 +59,6 @@ struct RecentTraffic {
 pub(crate) struct AgentLoad {
     /// Counts of the last minute.
     pub(crate) minute: TrafficCounts,
-    /// Counts of the last [`Self::RATE_WINDOW`].
-    pub(crate) recent: TrafficCounts,
     pub(crate) connections: u32,
     /// `true` if this node records the metrics although it does not run the agent.
     pub(crate) is_adopted: bool,
@@ -79,6 +85,14 @@ impl TrafficTable {
     /// Adds the report of a member. Its connections replace those of its previous report.
     pub(super) fn apply(&self, from: NodeId, report: TrafficReport, now: Instant) {
         let mut state = self.state.lock();
+        let seen = state.seen.entry(from).or_default();
+        if seen.contains(&report.id) {
+            return;
+        }
+        seen.push_front(report.id);
+        seen.truncate(2 * TrafficReport::MAX_PENDING);
+
+        state.record(&report, self.me);
         for traffic in state.agents.values_mut() {
             traffic.connections.remove(&from);
         }
@@ -93,12 +107,13 @@ impl TrafficTable {
             traffic.reports.extend(has_counts.then_some((now, entry.counts)));
             let (_, connections) = traffic.connections.entry(from).or_insert((now, 0));
             *connections = connections.saturating_add(entry.connections);
-            for (bucket, count) in entry.latency {
-                traffic.latency.add(bucket, count.into());
-            }
-            traffic.latency.add_sum(entry.latency_sum_ns);
-            traffic.is_adopted = entry.recorder == Some(self.me);
+            traffic.is_adopted = entry.is_unavailable && entry.recorder == Some(self.me);
         }
+    }
+
+    /// Records the entries of a report in place of their `recorder`, which went down without them.
+    pub(crate) fn record_for(&self, recorder: NodeId, report: &TrafficReport) {
+        self.state.lock().record(report, recorder);
     }
 
     /// Drops expired reports, and returns the load of every agent with recent traffic.
@@ -109,14 +124,12 @@ impl TrafficTable {
             traffic.connections.retain(|_, (at, _)| now.duration_since(*at) < CONNECTIONS_TTL);
             !traffic.reports.is_empty() || !traffic.connections.is_empty()
         });
-        state.agents.iter().map(|(agent, traffic)| (agent.clone(), traffic.load(now))).collect()
+        state.agents.iter().map(|(agent, traffic)| (agent.clone(), traffic.load())).collect()
     }
 
-    /// Returns and resets the response times of every agent that has any.
-    pub(crate) fn take_latency(&self) -> BTreeMap<Name, Histogram> {
-        let mut state = self.state.lock();
-        let measured = state.agents.iter_mut().filter(|(_, traffic)| !traffic.latency.is_empty());
-        measured.map(|(agent, traffic)| (agent.clone(), mem::take(&mut traffic.latency))).collect()
+    /// Returns the traffic for the history of this node since the previous call.
+    pub(crate) fn take_unrecorded(&self) -> BTreeMap<Name, UnrecordedTraffic> {
+        mem::take(&mut self.state.lock().unrecorded)
     }
 
     /// Returns the counts of the requests that entered by this node since its start.
@@ -125,29 +138,39 @@ impl TrafficTable {
     }
 }
 
+impl TrafficState {
+    fn record(&mut self, report: &TrafficReport, recorder: NodeId) {
+        for (agent, entry) in &report.agents {
+            if entry.recorder != Some(recorder) || entry.counts == TrafficCounts::default() {
+                continue;
+            }
+
+            let traffic = self.unrecorded.entry(agent.clone()).or_default();
+            traffic.counts.add(&entry.counts);
+            for (bucket, count) in &entry.latency {
+                traffic.latency.add(*bucket, (*count).into());
+            }
+            traffic.latency.add_sum(entry.latency_sum_ns);
+        }
+    }
+}
+
 impl RecentTraffic {
-    fn load(&self, now: Instant) -> AgentLoad {
+    fn load(&self) -> AgentLoad {
         let connections = self.connections.values().map(|(_, count)| *count);
         let mut load = AgentLoad {
             connections: connections.fold(0, u32::saturating_add),
             is_adopted: self.is_adopted,
             ..AgentLoad::default()
         };
-        for (at, counts) in &self.reports {
+        for (_, counts) in &self.reports {
             load.minute.add(counts);
-            if now.duration_since(*at) < AgentLoad::RATE_WINDOW {
-                load.recent.add(counts);
-            }
         }
         load
     }
 }
 
 impl AgentLoad {
-    /// Period over which rates are averaged. Reports and samples are not in step, so a single second
-    /// may have two reports of a node, or none.
-    pub(crate) const RATE_WINDOW: Duration = Duration::from_secs(5);
-
     /// Returns the figures that apply to an agent of this kind; `None` for a kind without traffic.
     pub(crate) fn view(&self, kind: AgentKind, tools: Option<u32>) -> Option<AgentTraffic> {
         let narrow = |count: u64| u32::try_from(count).unwrap_or(u32::MAX);

@@ -41,10 +41,28 @@ fn reports_of_all_nodes_add_up_for_a_minute() {
 
     let load = table.loads(after(12))[&photos()];
 
-    assert_eq!((load.minute.requests(), load.minute.errors(), load.recent.requests()), (10, 1, 6));
+    assert_eq!((load.minute.requests(), load.minute.errors()), (10, 1));
     assert_eq!(table.totals()[&photos()].requests(), 4, "only the requests that entered here");
     assert_eq!(table.loads(after(60))[&photos()].minute.requests(), 6);
     assert!(table.loads(after(70)).is_empty());
+}
+
+#[test]
+fn only_the_recorder_adds_a_report_to_its_history_and_only_once() {
+    let mut report = report([3, 0, 0, 1], 0);
+    report.agents[0].1.recorder = Some(OTHER);
+    let [mine, other] = [ME, OTHER].map(TrafficTable::new);
+    let recorded = |table: &TrafficTable| {
+        table.take_unrecorded().get(&photos()).map(|traffic| traffic.counts.requests())
+    };
+
+    for table in [&mine, &other, &other] {
+        table.apply(ME, report.clone(), Instant::now());
+    }
+
+    assert_eq!([&mine, &other, &other].map(recorded), [None, Some(4), None]);
+    mine.record_for(OTHER, &report);
+    assert_eq!(recorded(&mine), Some(4));
 }
 
 #[test]
@@ -86,5 +104,5 @@ fn photos() -> Name {
 fn report(responses: [u64; 4], connections: u32) -> TrafficReport {
     let mut entry = TrafficEntry { connections, ..TrafficEntry::default() };
     entry.counts.responses = responses;
-    TrafficReport { agents: vec![(photos(), entry)] }
+    TrafficReport { agents: vec![(photos(), entry)], id: 1 }
 }

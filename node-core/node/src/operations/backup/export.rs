@@ -91,7 +91,7 @@ pub(crate) async fn export(
     folder: &str,
 ) -> Result<WrittenSnapshot, DataOperationError> {
     let folder = local_folder(folder)?.join(folder_name(&name));
-    let work = write_export(node.clone(), name.clone(), folder);
+    let work = Box::pin(write_export(node.clone(), name.clone(), folder));
     running.run(node, [name], work).await
 }
 

@@ -239,7 +239,8 @@ pub(super) fn is_local(host: &str) -> bool {
 }
 
 /// Returns `true` if a `Host` header names loopback, with any port or none.
-pub(crate) fn is_loopback(host: &str) -> bool {
+#[must_use]
+pub fn is_loopback(host: &str) -> bool {
     let name = match host.rsplit_once(':') {
         Some((name, port)) if port.parse::<u16>().is_ok() => name,
         Some(_) | None => host,

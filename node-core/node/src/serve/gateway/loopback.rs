@@ -11,7 +11,7 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream};
 /// Listener on the same port of 127.0.0.1 and `::1`. Browsers resolve `NAME.localhost` to both, so
 /// another user could otherwise intercept requests by listening on the second address.
 #[derive(Debug)]
-pub(crate) struct LoopbackListener {
+pub struct LoopbackListener {
     primary: TcpListener,
     /// Listener of the other IP version; `None` on a computer without that version.
     secondary: Option<TcpListener>,
@@ -24,8 +24,11 @@ const FREE_PORT_ATTEMPTS: u32 = 16;
 
 impl LoopbackListener {
     /// Listens at `address`, and at the same port of the loopback address of the other IP version.
-    /// If either is in use, listens at neither, not even for a moment.
-    pub(crate) fn bind(address: SocketAddr) -> io::Result<Self> {
+    ///
+    /// # Errors
+    ///
+    /// If either address is in use, listens at neither, not even for a moment.
+    pub fn bind(address: SocketAddr) -> io::Result<Self> {
         let mut retries = if address.port() == 0 { FREE_PORT_ATTEMPTS } else { 0 };
         loop {
             match Self::bind_once(address) {

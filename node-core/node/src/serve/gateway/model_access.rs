@@ -89,7 +89,12 @@ impl Gateway {
                     request.extensions_mut().insert(key);
                     self.serve_models(request, client).await
                 }
-                Ok(None) => self.serve_models(request, client).await,
+                Ok(None) => {
+                    if let Some(account) = self.account_of_job(client).await {
+                        request.extensions_mut().insert(account);
+                    }
+                    self.serve_models(request, client).await
+                }
                 Err(error) => refuse(request, &error).await,
             }
         };

@@ -208,7 +208,7 @@ impl Gateway {
         let mut is_waking = false;
         loop {
             let mut agents = self.available_servers(query, &mut is_waking).await?;
-            self.drop_reserved(&mut agents, &query.model, parts)?;
+            self.drop_reserved(&mut agents, &query.model, parts).await?;
             agents.retain(|agent| !failed_agents.contains(agent));
             for agent in &agents {
                 count.assign(Some(agent.clone()));

@@ -1,44 +1,82 @@
 //! Task that reports the traffic of this gateway to all members.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{
+    collections::{BTreeMap, VecDeque},
+    mem,
+};
 
 use covey_core::Node;
+use covey_os::clock;
 use covey_types::{Name, NodeId};
-use tokio::time::{MissedTickBehavior, interval};
+use futures::future::join_all;
 
 use super::Gateway;
 use crate::{
-    base::Base,
-    observe::traffic::{TrafficEntry, TrafficReport},
+    base::{Base, ticks::next_second},
+    observe::traffic::{TrafficEntry, TrafficReport, TrafficTable},
     serve::models::ModelUsage,
 };
 
-/// Interval between two reports, equal to the interval of metrics.
-const REPORT_INTERVAL: Duration = Duration::from_secs(1);
+/// Report on its way to one member.
+struct ReportDelivery {
+    to: NodeId,
+    report: TrafficReport,
+}
 
 /// Reports the traffic of each second that had any, until the node stops.
-pub(super) async fn send_reports(base: Base, gateway: Gateway) {
-    // A coalesced timer would drift against the metrics, and leave seconds without a report.
-    let mut ticks = interval(REPORT_INTERVAL);
-    ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+pub(super) async fn send_reports(base: Base, gateway: Gateway, table: TrafficTable) {
     let mut model_usage = gateway.model_usage();
     let mut had_connections = false;
+    let mut pending = VecDeque::new();
+
     while !base.inputs.is_closed() {
-        ticks.tick().await;
+        // Metrics are sampled in the middle of a second, so each sample finds one report.
+        next_second(0).await;
         let entries = gateway.take_traffic(&mut model_usage);
         // The first report without connections tells the members that all are closed.
-        if entries.is_empty() && !had_connections {
+        if entries.is_empty() && !had_connections && pending.is_empty() {
             continue;
         }
         had_connections = entries.values().any(|entry| entry.connections > 0);
+
         let resolve = move |node: &Node| (of_instances(node, entries), present_members(node));
         let Ok((mut agents, members)) = base.requests.read(resolve).await else { return };
         for (agent, entry) in &mut agents {
-            if gateway.rpc.routes().get(agent).is_none() {
-                entry.recorder = members.iter().copied().min();
-            }
+            let host = gateway.rpc.routes().get(agent).map(|route| route.node);
+            let host = host.filter(|host| members.contains(host));
+            entry.is_unavailable = host.is_none();
+            let recorder = host.or_else(|| members.iter().copied().min());
+            // Members refuse the reports of an observer.
+            entry.recorder = recorder.filter(|_| gateway.rpc.may_call());
         }
-        gateway.rpc.query_all(&members, &TrafficReport { agents }).await;
+        let report = TrafficReport { agents, id: clock::wall_micros() };
+        pending.extend(members.iter().map(|to| ReportDelivery { to: *to, report: report.clone() }));
+
+        let attempts = mem::take(&mut pending)
+            .into_iter()
+            .map(|delivery| delivery.attempt(&gateway, &table, &members));
+        pending.extend(join_all(attempts).await.into_iter().flatten());
+        pending.drain(..pending.len().saturating_sub(TrafficReport::MAX_PENDING));
+    }
+}
+
+impl ReportDelivery {
+    /// Sends the report, and returns this delivery if it must be repeated.
+    async fn attempt(
+        self,
+        gateway: &Gateway,
+        table: &TrafficTable,
+        members: &[NodeId],
+    ) -> Option<Self> {
+        if !members.contains(&self.to) {
+            table.record_for(self.to, &self.report);
+            return None;
+        }
+
+        let is_lost = gateway.rpc.query(self.to, &self.report).await.is_none();
+        let is_recorder =
+            self.report.agents.iter().any(|(_, entry)| entry.recorder == Some(self.to));
+        (is_lost && is_recorder).then_some(self)
     }
 }
 

@@ -17,7 +17,7 @@ use crate::serve::keys::{ClientKey, KeyFile, KeyFileError, KeyScope};
 pub enum DeviceRole {
     /// Reads the state of the cluster and the logs of agents.
     Observer,
-    /// Also answers questions and alerts, and stops and starts agents that exist.
+    /// Also answers questions, dismisses problems, and stops and starts agents that exist.
     Responder,
     /// Also does all that an operator may, which includes running programs.
     Operator,

@@ -50,8 +50,8 @@ pub(crate) enum ModelError {
     )]
     Asleep { model: String },
     /// All servers with the model are reserved for other accounts.
-    #[error("the model `{model}` is reserved for another user until {until}")]
-    Reserved { model: String, until: String },
+    #[error("the model `{model}` is not available: {reservation}")]
+    Reserved { model: String, reservation: String },
     /// All servers with the model have used up their tokens of today.
     #[error("the daily budget of tokens for the model `{model}` is used up until midnight UTC")]
     UsedUp { model: String },

@@ -2,6 +2,7 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr, time::Duration};
 
+use covey_core::node::AgentView;
 use covey_host::{
     AgentIdentity, Host,
     http_client::{self, HttpClientError},
@@ -175,10 +176,17 @@ fn is_list_of_engine(list: &[u8]) -> bool {
     matches!(list.pointer("/data/0/owned_by").and_then(Value::as_str), Some("llamacpp" | "vllm"))
 }
 
-/// Returns the ports where model servers usually listen, with their programs, except those of agents.
-pub(super) fn common_ports(host: &Host) -> Vec<(&'static str, u16)> {
-    let agent_ports = ports_of_agents(host);
-    COMMON_PORTS.into_iter().filter(|(_, port)| !agent_ports.contains_key(port)).collect()
+/// Returns the ports where model servers usually listen, with their programs, except those that lead
+/// to one of the cluster's `agents`. A probe would count as a visitor of that agent.
+pub(super) fn common_ports(host: &Host, agents: &[AgentView]) -> Vec<(&'static str, u16)> {
+    let ports = || agents.iter().flat_map(|agent| &agent.ports);
+    let forwarded =
+        ports().filter(|port| port.protocol == PortProtocol::Tcp).filter_map(|port| port.number);
+    let published = ports().filter_map(|port| port.published);
+
+    let taken: Vec<u16> =
+        ports_of_agents(host).into_keys().chain(forwarded).chain(published).collect();
+    COMMON_PORTS.into_iter().filter(|(_, port)| !taken.contains(port)).collect()
 }
 
 /// Returns the ports of the agents on this node, with the agent if it serves models there.

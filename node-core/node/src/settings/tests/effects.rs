@@ -20,7 +20,8 @@ async fn change_of_each_setting_has_an_effect_without_a_restart() {
 /// Checks that email is sent to the configured server. `tests/cluster/tls.rs` covers the delivery
 /// through real servers.
 async fn check_smtp_server(node: &TestNode, key: &str) {
-    let error = async || node.call("alert.test", json!({})).await.unwrap()[0]["error"].to_string();
+    let error =
+        async || node.call("problem.test", json!({})).await.unwrap()[0]["error"].to_string();
     node.set("alerts.notify", "mailto:ann@example.org").await;
     assert!(error().await.contains("no mail server is set"));
     // No server listens at this port.
@@ -69,7 +70,7 @@ async fn observe(node: &TestNode, key: &str) {
         "alerts.notify" => {
             // No server listens at this port.
             node.set(key, "http://127.0.0.1:1/hook").await;
-            let outcomes = node.call("alert.test", json!({})).await.unwrap();
+            let outcomes = node.call("problem.test", json!({})).await.unwrap();
             let target = outcomes[0]["target"].as_str().unwrap();
             assert!(target.starts_with("http://127.0.0.1:1/${alerts.notify/"), "{target}");
             let settings = node.call("setting.list", json!({})).await.unwrap().to_string();
@@ -138,7 +139,7 @@ async fn check_alert_threshold(node: &TestNode, key: &str) {
     };
     node.set(key, value).await;
 
-    let rules = node.call("alert.rules", json!({})).await.unwrap();
+    let rules = node.call("problem.rules", json!({})).await.unwrap();
 
     let rules = rules.as_array().unwrap();
     let row = rules.iter().find(|row| row["rule"] == rule).unwrap();
@@ -152,49 +153,36 @@ async fn check_user_rule(node: &TestNode, key: &str) {
         rows.as_array().unwrap().iter().find(|row| row["rule"]["own"] == "used").cloned()
     };
     node.set(key, "used: node * memory_share > 0 for 1s").await;
-    let rules = node.call("alert.rules", json!({})).await.unwrap();
+    let rules = node.call("problem.rules", json!({})).await.unwrap();
     let definition = find_rule(&rules).unwrap()["definition"].clone();
     assert_eq!(definition, "used: node * memory_share > 0 for 1s");
 
-    let find_alert = async || find_rule(&node.call("alert.list", json!({})).await.unwrap());
-    let alert = eventually("the alert is raised", find_alert).await;
+    let find_problem =
+        async || find_rule(&node.call("status.get", json!({})).await.unwrap()["problems"]);
+    let problem = eventually("the problem is open", find_problem).await;
 
-    assert!(alert["value"].as_u64().is_some_and(|value| value > 0), "{alert}");
+    assert!(problem["text"].as_str().unwrap().starts_with("used on "), "{problem}");
     node.change(json!([{ "key": key, "value": null }])).await;
 }
 
-/// Every machine uses more than 1 % of its memory. The alert is raised, shown and cleared.
+/// Every machine uses more than 1 % of its memory.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn alert_of_this_machine_is_raised_and_cleared() {
+async fn threshold_of_this_machine_opens_and_ends_a_problem() {
     let node = TestNode::start().await;
-    let state = async || {
-        let alerts = node.call("alert.list", json!({})).await.unwrap();
-        let alerts = alerts.as_array().unwrap().clone();
-        alerts
-            .into_iter()
-            .find(|alert| alert["rule"] == "memory")
-            .map(|alert| alert["state"].clone())
+    let is_open = async || {
+        let status = node.call("status.get", json!({})).await.unwrap();
+        status["problems"].as_array().unwrap().iter().any(|problem| problem["rule"] == "memory")
     };
     for (key, value) in
         [("alerts.after", "1s"), ("alerts.clear_after", "1s"), ("alerts.memory", "1")]
     {
         node.set(key, value).await;
     }
-    eventually("the alert is raised", async || {
-        (state().await == Some(json!("active"))).then_some(())
-    })
-    .await;
+    eventually("the problem is open", async || is_open().await.then_some(())).await;
 
     node.set("alerts.memory", "0").await;
 
-    eventually("the alert is cleared", async || {
-        (state().await == Some(json!("cleared"))).then_some(())
-    })
-    .await;
-    let history = node.call("alert.history", json!({})).await.unwrap();
-    let memory_alerts =
-        history.as_array().unwrap().iter().filter(|alert| alert["rule"] == "memory");
-    assert_eq!(memory_alerts.count(), 1, "{history}");
+    eventually("the problem has ended", async || (!is_open().await).then_some(())).await;
     let metrics = node.call("metrics.now", json!({})).await.unwrap();
     assert!(metrics[0]["values"].as_array().is_some_and(|values| values.len() > 5), "{metrics}");
     node.node.stop("test").await;

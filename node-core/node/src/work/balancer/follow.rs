@@ -132,6 +132,7 @@ impl TaskSteward {
         let reservations = active_reservations(&self.handles.consensus);
         let dispatch = |state: &ClusterState| {
             state.tasks().apply_reservations(&reservations, &mut candidates);
+            dispatcher.set_reservations(reservations);
             dispatcher.round(state.tasks(), clock, &candidates, limits)
         };
         let round = self.handles.stewardship.read_local(dispatch)?;

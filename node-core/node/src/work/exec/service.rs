@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use covey_host::{ExecStreams, Host};
 use covey_net::Tunnel;
+use covey_raft::ConsensusHandle;
 use covey_types::{
     NodeId,
     agent::AgentSpec,
@@ -16,9 +17,12 @@ use tokio::{
 };
 
 use super::{CHECK_INTERVAL, ExecRequest};
-use crate::base::{
-    requests::RequestQueue,
-    tunnel::{read, write},
+use crate::{
+    base::{
+        requests::RequestQueue,
+        tunnel::{read, write},
+    },
+    serve::reservations::{describe, held_by_other},
 };
 
 /// Runs the commands of members in the agents of this node; cheap to clone.
@@ -26,6 +30,9 @@ use crate::base::{
 pub(super) struct ExecService {
     pub(super) host: Host,
     pub(super) requests: RequestQueue,
+    pub(super) consensus: ConsensusHandle,
+    /// Id of this node.
+    pub(super) node: NodeId,
 }
 
 impl ExecService {
@@ -68,6 +75,14 @@ impl ExecService {
         let (epoch, spec) = self.host.exec_target(&agent)?;
         self.check(&spec, from).await?;
         let views = self.requests.view_now().await.map_err(|error| error.to_string())?;
+
+        // The user of this computer has a shell here anyway, and must be able to repair a service.
+        if from != self.node
+            && let Some(reservation) = held_by_other(&self.consensus, self.node, from)
+        {
+            return Err(describe(&reservation, &views.nodes));
+        }
+
         let requester = views.nodes.iter().find(|node| node.id == from);
         let requester = requester.map_or_else(|| from.short(), |node| node.name.clone());
         Ok((spec, self.host.exec((&agent, epoch), command, &requester)?))

@@ -90,6 +90,9 @@ pub(crate) enum JobOutputError {
     /// The output was sent with `***` in place of a secret that this node cannot decrypt.
     #[error("a secret in the output was masked")]
     Masked,
+    /// The output is stored as files, which no member sends to an observer.
+    #[error("an observer cannot fetch stored output")]
+    Observer,
 }
 
 /// Position of a reader in the output of one node.
@@ -335,6 +338,11 @@ impl Jobs {
         let is_same_node = position.node == Some(result.node);
         let [stdout_skip, stderr_skip] = if is_same_node { position.bytes_read } else { [0; 2] };
         if let Some(out) = result.out {
+            let role = self.requests.read(|node| node.role_of(node.id())).await;
+            if matches!(role, Ok(Some(Role::Observer))) {
+                return Err(JobOutputError::Observer);
+            }
+
             if part == OutputPart::End {
                 let missing = move |store: &ContentStore| missing_end_objects(store, out);
                 self.content.fetch_objects(out, &[result.node], missing).await?;

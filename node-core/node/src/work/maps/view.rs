@@ -47,6 +47,8 @@ pub struct MapView {
     pub renamed: usize,
     /// `true` if this node can run the failed and cancelled jobs again.
     pub can_resume: bool,
+    /// `true` if this node can run all jobs again, as a new map.
+    pub can_repeat: bool,
 }
 
 /// Origin of a map.
@@ -301,6 +303,7 @@ impl MapJobs<'_> {
             results: plan.and_then(|plan| Some(plan.results.as_ref()?.display().to_string())),
             renamed: items.iter().filter(|(_, item)| is_renamed(item)).count(),
             can_resume: self.record.is_some_and(MapRecord::can_resume),
+            can_repeat: self.record.is_some_and(MapRecord::can_repeat),
         }
     }
 }

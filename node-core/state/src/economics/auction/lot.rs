@@ -40,7 +40,7 @@ pub struct Auction {
     pub outcome: Option<AuctionOutcome>,
     /// Reason of the cancellation.
     pub reason: Option<String>,
-    /// Reservation that is the lot. Its seller earns nothing, and may therefore bid.
+    /// Reservation that is the lot. Its seller is `fees`, so no bidder can close or cancel it.
     #[serde(default)]
     pub reservation: Option<ReservationTerms>,
 }

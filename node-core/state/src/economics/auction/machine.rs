@@ -9,7 +9,7 @@ use covey_types::{
     DurationExt as _,
     account::Account,
     event::{EventKind, Excerpt},
-    ids::Name,
+    ids::{Name, NodeId},
 };
 use serde::{Deserialize, Serialize};
 
@@ -175,7 +175,7 @@ impl Auctions {
         events.push(EventKind::AuctionOpened { auction, auction_kind: kind, lot, seller });
         let new_auction = Auction {
             lot: terms.lot,
-            seller: account,
+            seller: if reservation.is_some() { Account::Fees } else { account },
             by: origin.by,
             opened: origin.clock,
             at: origin.at,
@@ -193,7 +193,8 @@ impl Auctions {
         Ok(auction)
     }
 
-    fn submit_offer(
+    /// Applies the offer of one party.
+    pub(in crate::economics) fn submit_offer(
         &mut self,
         ledger: &mut Ledger,
         origin: &ProposalOrigin,
@@ -207,7 +208,7 @@ impl Auctions {
             return Err(self.offer_error(number, offer));
         };
         let is_reservation = auction.reservation.is_some();
-        if auction.seller == bidder && !is_reservation {
+        if auction.seller == bidder {
             return Err(AuctionError::OwnAuction { auction: number, account: bidder });
         }
         // Jobs belong to computers, so an agent could not use a reservation.
@@ -257,7 +258,8 @@ impl Auctions {
         }
     }
 
-    fn cancel(
+    /// Ends an auction without a sale, and releases its holds.
+    pub(in crate::economics) fn cancel(
         &mut self,
         ledger: &mut Ledger,
         origin: &ProposalOrigin,
@@ -432,6 +434,13 @@ fn check_count(what: &str, count: usize, max: usize) -> Result<(), AuctionError>
 }
 
 impl Auction {
+    /// Returns the node whose user has the leading bid.
+    #[must_use]
+    pub fn leading_user(&self) -> Option<NodeId> {
+        let Account::Owner(node) = self.rules.mechanism().leader()? else { return None };
+        Some(*node)
+    }
+
     /// Returns the next deadline by the Raft clock, in nanoseconds.
     #[must_use]
     pub fn due(&self) -> u64 {

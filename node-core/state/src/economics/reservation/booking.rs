@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_types::{DurationExt as _, credits::Credits, ids::NodeId, time::Wall};
+use covey_types::{DurationExt as _, credits::Credits, time::Wall};
 use serde::{Deserialize, Serialize};
 
 use super::ReservationTerms;
@@ -17,10 +17,9 @@ const MAX_REPORT_INTERVAL_MS: u64 = 60_000;
 /// takes less time.
 const MAX_REPORT_DELAY: Duration = Duration::from_secs(30);
 
-/// Holder and price of a sold reservation, and the time that was served so far.
+/// Price of a sold reservation, and the time that was served so far.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Booking {
-    pub(super) holder: NodeId,
     pub(super) price: Credits,
     /// Number of the hold of the price.
     pub(super) hold: u64,
@@ -34,15 +33,9 @@ pub(super) struct Booking {
 impl Booking {
     /// Creates the booking for a sale at the time `at`. A part of the span before the sale is not
     /// served.
-    pub(super) fn new(
-        terms: &ReservationTerms,
-        holder: NodeId,
-        price: Credits,
-        hold: u64,
-        at: Wall,
-    ) -> Self {
+    pub(super) fn new(terms: &ReservationTerms, price: Credits, hold: u64, at: Wall) -> Self {
         let metered_until = at.max(terms.start).min(terms.end);
-        Self { holder, price, hold, metered_until, served_ms: 0, was_available: true }
+        Self { price, hold, metered_until, served_ms: 0, was_available: true }
     }
 
     /// Returns the time at which the next report is due.
@@ -63,16 +56,19 @@ impl Booking {
         self.was_available = is_available;
     }
 
-    /// Accounts for the rest of the span, which the holder gives up. The rest is paid unless the
-    /// target is unavailable: otherwise a high bid could keep out all rivals at no cost.
+    /// Accounts for the rest of the span, which the holder gives up. Half of it is paid unless the
+    /// target is unavailable. With a full refund a high bid would oust a rival at no cost, and
+    /// without any, nobody would give time back.
     pub(super) fn give_up(&mut self, terms: &ReservationTerms) {
-        self.advance(terms.end, self.was_available);
+        self.advance(Wall(self.metered_until.0.midpoint(terms.end.0)), self.was_available);
     }
 
-    /// Returns the share of the price for the time that was served, rounded down.
+    /// Returns the share of the price for the time that was served, to the nearest credit.
     pub(super) fn earned(&self, terms: &ReservationTerms) -> Credits {
         let product = u128::from(self.price.get()).saturating_mul(u128::from(self.served_ms));
-        let share = product.checked_div(terms.length().as_millis()).unwrap_or_default();
+        let length_ms = terms.length().as_millis();
+        let share =
+            product.saturating_add(length_ms / 2).checked_div(length_ms).unwrap_or_default();
         u64::try_from(share).ok().and_then(|share| Credits::new(share).ok()).unwrap_or(self.price)
     }
 

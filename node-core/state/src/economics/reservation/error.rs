@@ -11,31 +11,46 @@ pub enum ReservationError {
     /// The name of the model is empty or too long.
     #[error("the name of a model has 1 to {max} bytes")]
     ModelName { max: usize },
-    /// The offer has no span, or too many.
-    #[error("an offer has 1 to {max} time slots")]
-    SpanCount { max: usize },
-    /// The length of the spans is out of range.
-    #[error("a reservation lasts from a second to 7 days")]
+    /// The span is too short, or the user would hold too much time of the target.
+    #[error("you can hold from a second to 7 days of one computer or model")]
     Length,
-    /// A span starts in the past, or too late.
-    #[error("a reservation starts in the future, within 30 days")]
+    /// The span has passed, or starts too late.
+    #[error("a reservation starts now, or within 30 days")]
     Start,
-    /// Two spans of the offer overlap: repeat less often, or shorten the spans.
-    #[error("the time slots of the offer overlap")]
-    SpansOverlap,
-    /// The target is offered or sold for a part of the span: choose another time.
-    #[error("reservation {reservation} covers a part of that time")]
-    Taken { reservation: u64 },
+    /// Another user has won a part of the span: choose another time.
+    #[error("time that was won at auction is final")]
+    Won { reservation: u64 },
+    /// The user has contested the same reservation near that time: choose another time.
+    #[error("you have contested that reservation already")]
+    Repeated { reservation: u64 },
+    /// Another user holds the span, which is too near for a contest: ask for more, or later.
+    #[error("the time that you ask for would be over before an auction ends")]
+    TooSoon { reservation: u64 },
     /// The reservation has ended, or never existed.
     #[error("there is no current reservation {reservation}")]
     UnknownReservation { reservation: u64 },
-    /// The auction is still open: its seller can cancel the auction.
-    #[error("reservation {reservation} is not sold yet")]
-    NotSold { reservation: u64 },
     /// Only the holder may release a reservation.
     #[error("only its holder can release reservation {reservation}")]
     NotHolder { reservation: u64 },
     /// The maximum number of reservations or auctions is reached.
     #[error("the limit of {capacity} entries is reached")]
     Full { capacity: usize },
+}
+
+impl ReservationError {
+    /// Returns the number of the other user's reservation that stands in the way.
+    #[must_use]
+    pub fn obstacle(&self) -> Option<u64> {
+        match self {
+            Self::Won { reservation }
+            | Self::Repeated { reservation }
+            | Self::TooSoon { reservation }
+            | Self::NotHolder { reservation } => Some(*reservation),
+            Self::ModelName { .. }
+            | Self::Length
+            | Self::Start
+            | Self::UnknownReservation { .. }
+            | Self::Full { .. } => None,
+        }
+    }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_types::{account::Account, ids::NodeId, time::Wall};
+use covey_types::{DurationExt as _, account::Account, ids::NodeId, time::Wall};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -26,11 +26,11 @@ pub struct ReservationTerms {
     pub end: Wall,
 }
 
-/// Sold reservation during its span.
+/// Reservation during its span.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ActiveReservation {
     pub target: ReservationTarget,
-    /// Node of the account that won the auction.
+    /// Node whose user holds the reservation.
     pub holder: NodeId,
     pub end: Wall,
 }
@@ -43,7 +43,9 @@ impl ReservationTarget {
         matches!(self, Self::Model(model) if without_default_tag(model) == without_default_tag(name))
     }
 
-    fn is_same(&self, other: &Self) -> bool {
+    /// Returns `true` if both name the same computer or model.
+    #[must_use]
+    pub fn is_same(&self, other: &Self) -> bool {
         match other {
             Self::Computer(_) => self == other,
             Self::Model(model) => self.is_model(model),
@@ -62,6 +64,24 @@ impl ReservationTerms {
     pub(super) fn overlaps(&self, other: &Self) -> bool {
         self.start < other.end && other.start < self.end && self.target.is_same(&other.target)
     }
+
+    /// Returns the part of the span from `start` to `end`; `None` if that is empty.
+    pub(super) fn within(&self, start: Wall, end: Wall) -> Option<Self> {
+        let start = start.max(self.start);
+        let end = end.min(self.end);
+        (start < end).then(|| Self { target: self.target.clone(), start, end })
+    }
+
+    /// Returns the parts of the span before and after that of `other`.
+    pub(super) fn without(&self, other: &Self) -> Vec<Self> {
+        let before = self.within(self.start, other.start);
+        before.into_iter().chain(self.within(other.end, self.end)).collect()
+    }
+}
+
+/// Returns the time `span` after `time`.
+pub(super) fn after(time: Wall, span: Duration) -> Wall {
+    Wall(time.0.saturating_add(span.saturating_millis()))
 }
 
 /// Returns the reservation that keeps `account` from `model` on the computer `node`.

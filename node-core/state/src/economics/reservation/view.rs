@@ -1,6 +1,6 @@
 //! Reservations for display.
 
-use covey_types::{account::Account, credits::Credits};
+use covey_types::{credits::Credits, ids::NodeId};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
@@ -9,42 +9,47 @@ use super::ReservationTerms;
 /// Reservation, for display.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct ReservationView {
-    /// Number of the reservation, and of its auction.
+    /// Number of the reservation.
     pub reservation: u64,
     pub terms: ReservationTerms,
     pub phase: ReservationPhase,
-    /// Winner of the auction; `None` before the sale.
-    pub holder: Option<Account>,
-    /// Price of the whole span; `None` before the sale.
+    /// Node whose user holds the reservation.
+    pub holder: NodeId,
+    /// Price of the whole span; `None` for time that was free, and can be contested.
     pub price: Option<Credits>,
     /// Part of the price that was returned; `None` before the end.
     pub refund: Option<Credits>,
+    /// Numbers of the open auctions for parts of the span.
+    pub contests: Vec<u64>,
 }
 
 /// Phase of a reservation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case")]
 pub enum ReservationPhase {
-    /// The auction is open.
-    Offered,
-    /// Sold; the span has not begun.
+    /// The span has not begun.
     Booked,
-    /// Sold; the span has begun.
+    /// The span has begun.
     Active,
-    /// Settled after the span.
+    /// The span is over.
     Ended,
     /// Given up by the holder.
     Released,
-    /// Cancelled by an operator.
+    /// Cancelled after its holder left the cluster.
     Cancelled,
 }
 
 impl ReservationPhase {
+    /// Returns `true` if the reservation is in force, or will be.
+    #[must_use]
+    pub fn is_current(self) -> bool {
+        matches!(self, Self::Booked | Self::Active)
+    }
+
     /// Returns the name of the phase.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {
-            Self::Offered => "offered",
             Self::Booked => "booked",
             Self::Active => "active",
             Self::Ended => "ended",

@@ -30,6 +30,25 @@ fn allowance_is_paid_once_in_each_interval_until_it_ends() {
 }
 
 #[test]
+fn every_user_begins_the_default_allowance_once_unless_an_admin_ended_it() {
+    let mut log = Log::default();
+    log.apply(ADA, set(0, HOUR)).unwrap();
+    let pending = log.state.allowances().views(0, &[BEN, CAL].map(Account::Owner));
+    assert_eq!(pending.iter().map(|view| view.next_in_ms).collect::<Vec<_>>(), [None]);
+
+    for node in [BEN, CAL, CAL] {
+        log.apply(node, AllowanceCommand::Begin).unwrap();
+    }
+    assert_eq!([BEN, CAL].map(|node| log.owner_balance(node)), [0, 100]);
+
+    for _ in 0..7 * 24 {
+        pass_an_hour(&mut log);
+    }
+    assert_eq!([BEN, CAL].map(|node| log.owner_balance(node)), [0, 200]);
+    assert_eq!(EconomicsCommand::from(AllowanceCommand::Begin).required_role(), Role::Worker);
+}
+
+#[test]
 fn account_saves_up_three_payments_with_its_holds() {
     let mut log = Log::default();
     log.apply(ADA, set(100, HOUR)).unwrap();

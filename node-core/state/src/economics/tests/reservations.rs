@@ -1,19 +1,20 @@
 //! Tests of reservations.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{ops::Range, time::Duration};
 
 use covey_types::{account::Account, credits::Credits, ids::NodeId, time::Wall};
 
-use super::{ADA, BEN, CAL, Log, agent, credits};
+use super::{ADA, BEN, CAL, Log, SECOND, agent, credits};
 use crate::economics::{
-    EconomicsError, EconomicsResponse,
-    auction::{AuctionError, AuctionOffer, AuctionPhase, commitment},
+    EconomicsError, EconomicsResponse, Party,
+    auction::{AuctionCommand, AuctionError, AuctionOffer, AuctionPhase},
     reservation::{
-        ActiveReservation, ReservationCommand, ReservationError, ReservationOffer,
-        ReservationPhase, ReservationTarget, blocking,
+        ActiveReservation, ReservationCommand, ReservationError, ReservationPhase,
+        ReservationRequest, ReservationTarget, ReservationView, blocking,
     },
 };
 
+const MINUTE_MS: u64 = 60_000;
 const HOUR_MS: u64 = 3_600_000;
 const START: u64 = 2 * HOUR_MS;
 const HALF_WAY: u64 = START + HOUR_MS / 2;
@@ -58,77 +59,149 @@ fn time_without_reports_is_refunded() {
 }
 
 #[test]
-fn rest_is_refunded_only_if_another_user_ends_the_reservation() {
-    for (by, expected) in [
-        (ADA, (ReservationPhase::Cancelled, Some(100))),
-        (BEN, (ReservationPhase::Released, Some(0))),
-    ] {
-        let (mut log, reservation) = sold_hour();
-        report_until(&mut log, reservation, HALF_WAY, true);
-        let error = log.apply(CAL, ReservationCommand::Release { reservation }).unwrap_err();
-        assert_eq!(error, ReservationError::NotHolder { reservation }.into());
+fn only_the_holder_releases_and_gets_half_of_the_rest_back() {
+    let (mut log, reservation) = sold_hour();
+    report_until(&mut log, reservation, HALF_WAY, true);
+    let error = log.apply(ADA, ReservationCommand::Release { reservation }).unwrap_err();
+    assert_eq!(error, ReservationError::NotHolder { reservation }.into());
 
-        log.apply(by, ReservationCommand::Cancel { reservation }).unwrap();
+    log.apply(BEN, ReservationCommand::Release { reservation }).unwrap();
 
-        assert_eq!(ending(&log), expected);
-        assert!(log.state.reservations().active(Wall(HALF_WAY)).is_empty());
+    assert_eq!(ending(&log), (ReservationPhase::Released, Some(50)));
+    assert_eq!(calendar(&log), []);
+}
+
+#[test]
+fn unwanted_time_is_free_at_once_and_can_be_extended_to_a_week() {
+    let mut log = Log::default();
+    let day = 24 * 60;
+
+    for minutes in [0..180, 0..240, 60..120] {
+        assert_eq!(reserve(&mut log, ADA, minutes, None), Ok(vec![]));
     }
+    assert_eq!(calendar(&log), [(ADA, 0..240)]);
+
+    let error = reserve(&mut log, ADA, 8 * day..15 * day, None).unwrap_err();
+    assert_eq!(error, ReservationError::Length.into());
+    reserve(&mut log, BEN, 0..300, None).expect_err("a contest needs credits");
 }
 
 #[test]
-fn time_is_offered_once_and_is_free_again_without_a_sale() {
+fn only_the_overlap_is_auctioned_and_costs_a_credit_an_hour_if_nobody_raises() {
     let mut log = Log::funded();
-    let model = |name: &str| ReservationTarget::Model(name.to_owned());
-    let reservation = offer(&mut log, model("llama"), "english", &[START]).unwrap();
-    let mut offer_again =
-        |starts: &[u64]| offer(&mut log, model("llama:latest"), "english", starts);
+    reserve(&mut log, ADA, 0..180, None).unwrap();
+    let too_soon = ReservationError::TooSoon { reservation: 1 };
+    assert_eq!(reserve(&mut log, BEN, 0..5, None), Err(too_soon.into()));
 
-    assert_eq!(
-        offer_again(&[END, HALF_WAY - HOUR_MS]),
-        Err(ReservationError::Taken { reservation }.into())
-    );
-    assert_eq!(offer_again(&[END, END + 1]), Err(ReservationError::SpansOverlap.into()));
-    assert_eq!(offer_again(&[0]), Err(ReservationError::Start.into()));
-    offer_again(&[END]).unwrap();
+    assert_eq!(reserve(&mut log, BEN, 0..240, None), Ok(vec![1]));
+    assert_eq!(calendar(&log), [(ADA, 0..180), (BEN, 180..240)]);
 
-    assert_eq!(log.finish_phase(reservation), AuctionPhase::Unsold);
-    offer(&mut log, model("llama"), "english", &[START]).unwrap();
+    log.finish_phase(1);
+    assert_eq!(calendar(&log), [(ADA, 0..10), (BEN, 10..180), (BEN, 180..240)]);
+    assert_eq!(log.owner_balance(BEN), 997);
+    let won = ReservationError::Won { reservation: 3 };
+    assert_eq!(reserve(&mut log, ADA, 0..60, Some(500)), Err(won.into()));
 }
 
 #[test]
-fn bidding_that_an_outage_has_prolonged_ends_with_the_start_of_the_span() {
+fn absent_holder_is_defended_up_to_the_limit_and_a_third_user_joins_the_auction() {
     let mut log = Log::funded();
-    let number = offer(&mut log, ReservationTarget::Computer(CAL), "english", &[START]).unwrap();
-    log.bid(BEN, number, 200).unwrap();
+    reserve(&mut log, ADA, 0..180, Some(20)).unwrap();
+    let leader = |log: &Log| log.state.auctions().get(1).unwrap().leading_user();
 
-    report(&mut log, number, HALF_WAY, true);
-    report_until(&mut log, number, END, true);
+    reserve(&mut log, BEN, 60..120, None).unwrap();
+    assert_eq!((leader(&log), log.owner_balance(ADA)), (Some(ADA), 998));
+    log.bid(BEN, 1, 19).unwrap();
+    assert_eq!((leader(&log), log.owner_balance(ADA)), (Some(ADA), 980));
+
+    reserve(&mut log, CAL, 90..150, Some(20)).expect_err("the bid is too low");
+    reserve(&mut log, CAL, 90..150, Some(5_000)).expect_err("the user lacks the credits");
+    assert_eq!(reserve(&mut log, CAL, 90..150, Some(21)), Ok(vec![1]));
+
+    log.finish_phase(1);
+    assert_eq!(calendar(&log), [(ADA, 0..60), (CAL, 60..120), (ADA, 120..180)]);
+}
+
+#[test]
+fn challenger_cannot_cut_the_answer_of_the_holder_short() {
+    let mut log = Log::funded();
+    reserve(&mut log, ADA, 0..180, None).unwrap();
+    reserve(&mut log, BEN, 0..11, None).unwrap();
+
+    log.apply(BEN, AuctionCommand::Close { auction: 1, seller: Party::Owner }).unwrap_err();
+    let refusal = log.offer_as(BEN, agent("planner", 1), 1, AuctionOffer::Bid(credits(9)));
+    assert!(matches!(refusal, Err(AuctionError::NotQualified { .. })), "{refusal:?}");
+
+    log.clock += 599 * SECOND;
+    log.bid(CAL, 1, 5).unwrap();
+    log.clock += 299 * SECOND;
+    log.bid(ADA, 1, 6).unwrap();
+}
+
+#[test]
+fn loser_cannot_contest_the_same_evening_again() {
+    let mut log = Log::funded();
+    reserve(&mut log, ADA, 0..2_000, Some(20)).unwrap();
+    reserve(&mut log, BEN, 60..61, None).unwrap();
+    let repeated = |reservation| Err(ReservationError::Repeated { reservation }.into());
+
+    assert_eq!(reserve(&mut log, BEN, 61..62, None), repeated(1));
+    log.finish_phase(1);
+    assert_eq!(reserve(&mut log, BEN, 61..62, None), repeated(2));
+
+    assert_eq!(reserve(&mut log, BEN, 1_500..1_600, None), Ok(vec![2]));
+    assert_eq!(reserve(&mut log, CAL, 61..62, None), Ok(vec![3]));
+}
+
+#[test]
+fn challenger_gets_the_time_for_free_if_the_holder_gives_way() {
+    let mut log = Log::funded();
+    reserve(&mut log, ADA, 0..180, Some(20)).unwrap();
+    reserve(&mut log, BEN, 60..120, None).unwrap();
+
+    log.apply(ADA, ReservationCommand::Release { reservation: 1 }).unwrap();
+
+    assert_eq!(calendar(&log), [(BEN, 60..120)]);
+    assert_eq!(log.balance(&Account::Escrow), 0);
+}
+
+#[test]
+fn bidding_that_an_outage_has_prolonged_ends_half_an_hour_into_the_span() {
+    let mut log = Log::funded();
+    reserve(&mut log, ADA, 120..180, None).unwrap();
+    reserve(&mut log, BEN, 120..180, Some(200)).unwrap();
+
+    report_until(&mut log, 1, HALF_WAY, true);
+    report_until(&mut log, 2, END, true);
 
     assert_eq!(ending(&log), (ReservationPhase::Ended, Some(100)));
 }
 
 #[test]
-fn sealed_auction_holds_the_second_price_and_admits_no_agent() {
-    let mut log = Log::funded();
-    let number = offer(&mut log, ReservationTarget::Computer(CAL), "vickrey", &[START]).unwrap();
-    let bids = [(ADA, credits(90)), (BEN, credits(60))];
-    for (node, amount) in bids {
-        let hash = commitment(number, &Account::Owner(node), amount, &[7; 32]);
-        log.offer(node, number, AuctionOffer::Commit(hash)).unwrap();
-    }
-    let refusal = log.offer_as(CAL, agent("planner", 1), number, AuctionOffer::Commit([0; 32]));
-    assert!(matches!(refusal, Err(AuctionError::NotQualified { .. })), "{refusal:?}");
+fn random_requests_never_overlap_and_leave_no_credit_on_hold() {
+    for seed in 0..40_u64 {
+        let mut log = Log::funded();
+        for step in 0..60_u64 {
+            let hash = blake3::hash(&(seed * 100 + step).to_le_bytes());
+            let [user, action, start, length, number, ..] = hash.as_bytes().map(u64::from);
+            let user = [ADA, BEN, CAL][usize::try_from(user % 3).unwrap()];
+            let minutes = start * 4..start * 4 + length;
+            let reservation = number % 20;
+            match action % 6 {
+                0 => drop(log.apply(user, ReservationCommand::Release { reservation })),
+                1 => drop(log.bid(user, number % 8, length)),
+                2 => report_all(&mut log, step * 10 * MINUTE_MS),
+                _ => drop(reserve(&mut log, user, minutes, (number < 99).then_some(number))),
+            }
+            assert!(calendar(&log).is_sorted_by(|a, b| a.1.end <= b.1.start), "seed {seed}");
+        }
 
-    log.finish_phase(number);
-    for (node, amount) in bids {
-        log.offer(node, number, AuctionOffer::Reveal { amount, nonce: [7; 32] }).unwrap();
+        // The first round ends the contests, and the second the reservations that they yield.
+        for _ in 0..2 {
+            report_all(&mut log, 99 * HOUR_MS);
+        }
+        assert_eq!((calendar(&log), log.balance(&Account::Escrow)), (vec![], 0), "seed {seed}");
     }
-    if !log.state.auctions().has_closed(number) {
-        log.finish_phase(number);
-    }
-
-    assert_eq!(log.sale(number), Some((Account::Owner(ADA), 90, 60)));
-    assert_eq!((log.owner_balance(ADA), log.balance(&Account::Escrow)), (940, 60));
 }
 
 #[test]
@@ -147,36 +220,48 @@ fn reservation_of_a_computer_precedes_that_of_a_model() {
     assert_eq!(admitted(BEN, "qwen"), [true; 3]);
 }
 
-/// Returns a state in which the seller and two rivals have bid for an hour, and `BEN` has won it for
-/// 200 credits.
+/// Returns a state in which `BEN` has won an hour from `ADA` for 200 credits, and its number.
 fn sold_hour() -> (Log, u64) {
     let mut log = Log::funded();
-    let number = offer(&mut log, ReservationTarget::Computer(CAL), "english", &[START]).unwrap();
     for (node, amount) in [(ADA, 100), (CAL, 150), (BEN, 200)] {
-        log.bid(node, number, amount).unwrap();
+        reserve(&mut log, node, 120..180, Some(amount)).unwrap();
     }
-    assert_eq!(log.finish_phase(number), AuctionPhase::Sold);
-    (log, number)
+    assert_eq!(log.finish_phase(1), AuctionPhase::Sold);
+    (log, 2)
 }
 
-/// Offers an hour at each start, and returns the number of the first.
-fn offer(
+/// Asks for a span of one computer, and returns the numbers of the auctions for it.
+fn reserve(
     log: &mut Log,
-    target: ReservationTarget,
-    kind: &str,
-    starts: &[u64],
-) -> Result<u64, EconomicsError> {
-    let offer = ReservationOffer {
-        target,
-        starts: starts.iter().copied().map(Wall).collect(),
-        length: Duration::from_millis(HOUR_MS),
-        lot: "an hour".to_owned(),
-        kind: kind.to_owned(),
-        options: BTreeMap::new(),
+    user: NodeId,
+    minutes: Range<u64>,
+    bid: Option<u64>,
+) -> Result<Vec<u64>, EconomicsError> {
+    let request = ReservationRequest {
+        target: ReservationTarget::Computer(CAL),
+        start: Some(Wall(minutes.start * MINUTE_MS)),
+        length: Duration::from_mins(minutes.end - minutes.start),
+        lot: "time".to_owned(),
+        bid: bid.map(credits),
     };
-    let response = log.apply(ADA, ReservationCommand::Offer(offer))?;
-    let EconomicsResponse::Reservations(numbers) = response else { panic!("{response:?}") };
-    Ok(numbers[0])
+    let response = log.apply(user, ReservationCommand::Reserve(request))?;
+    let EconomicsResponse::Reserved { auctions, .. } = response else { panic!("{response:?}") };
+    Ok(auctions)
+}
+
+/// Returns the holder and the minutes of each reservation that is not settled.
+fn calendar(log: &Log) -> Vec<(NodeId, Range<u64>)> {
+    let row = |ReservationView { holder, terms, .. }| {
+        (holder, terms.start.0 / MINUTE_MS..terms.end.0 / MINUTE_MS)
+    };
+    let views = log.state.reservations().views(Wall(0));
+    views.into_iter().filter(|view| view.phase.is_current()).map(row).collect()
+}
+
+fn report_all(log: &mut Log, at: u64) {
+    for (_, view) in log.state.reservations().schedule() {
+        report(log, view.reservation, at, true);
+    }
 }
 
 fn report(log: &mut Log, reservation: u64, at: u64, is_available: bool) {
@@ -186,7 +271,7 @@ fn report(log: &mut Log, reservation: u64, at: u64, is_available: bool) {
 
 /// Makes the reports that are due up to the time `until`.
 fn report_until(log: &mut Log, reservation: u64, until: u64, is_available: bool) {
-    let next = |log: &Log| log.state.reservations().schedule(log.state.auctions()).pop();
+    let next = |log: &Log| log.state.reservations().schedule().pop();
     while let Some((at, _)) = next(log).filter(|(at, _)| at.0 <= until) {
         report(log, reservation, at.0, is_available);
     }

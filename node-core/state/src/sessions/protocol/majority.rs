@@ -15,7 +15,7 @@ use crate::sessions::{
     InvalidOption, ProtocolOption, ProtocolOptionKind, SessionError, SessionOptions,
 };
 
-/// Run of a majority of answers. The majority refers to all participants, as in a vote.
+/// Run of a majority of answers. The majority refers to all voters, as in a vote.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::sessions) struct Majority {
     agents: Vec<Name>,
@@ -23,6 +23,8 @@ pub(in crate::sessions) struct Majority {
     /// `true` if the session ends as soon as an answer has the majority.
     early: bool,
     tokens: TokenMeter,
+    /// Participants whose answers are not counted.
+    advisers: Vec<usize>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -77,6 +79,7 @@ impl Protocol for Majority {
             answers: vec![None; table.agents.len()],
             early: options.text("early") == "yes",
             tokens: TokenMeter::new(options, table.agents, &recipients)?,
+            advisers: table.advisers(),
         })
     }
 
@@ -110,7 +113,7 @@ impl Protocol for Majority {
         let row = |group: &AnswerGroup<'_>| TallyRow {
             label: Excerpt::new(group.answer).into(),
             amount: group.members.len() as u64,
-            max: self.agents.len() as u64,
+            max: self.voter_count() as u64,
         };
         let amount = self.required_answers() as u64;
         RunTally {
@@ -129,20 +132,29 @@ impl Protocol for Majority {
     }
 
     fn matches_result(&self, index: usize) -> Option<bool> {
-        self.answers.get(index)?.as_ref()?;
-        Some(self.winner()?.members.contains(&index))
+        let ballot = self.answers.get(index)?.as_ref()?;
+        Some(normalize(self.winner()?.answer) == normalize(&ballot.answer))
+    }
+
+    fn is_adviser(&self, index: usize) -> bool {
+        self.advisers.contains(&index)
     }
 }
 
 impl Majority {
+    fn voter_count(&self) -> usize {
+        self.agents.len().saturating_sub(self.advisers.len())
+    }
+
     fn required_answers(&self) -> usize {
-        self.agents.len() / 2 + 1
+        self.voter_count() / 2 + 1
     }
 
     /// Returns the groups, the largest first. Ties go to the participant listed first.
     fn groups(&self) -> Vec<AnswerGroup<'_>> {
         let mut groups = BTreeMap::new();
-        for (index, ballot) in self.answers.iter().enumerate() {
+        let ballots = self.answers.iter().enumerate();
+        for (index, ballot) in ballots.filter(|(index, _)| !self.is_adviser(*index)) {
             let Some(MajorityBallot { answer, .. }) = ballot else { continue };
             let group = groups.entry(normalize(answer));
             group
@@ -163,7 +175,7 @@ impl Majority {
         let groups = self.groups();
         let leader = groups.first();
         let members = leader.map(|group| group.members.as_slice()).unwrap_or_default();
-        let (count, total) = (members.len(), self.agents.len());
+        let (count, total) = (members.len(), self.voter_count());
         let settled = count >= self.required_answers();
         let summary = match leader {
             Some(group) if settled => {
@@ -173,9 +185,11 @@ impl Majority {
             None => "no answers".to_owned(),
         };
         let ballots = self.agents.iter().zip(&self.answers).enumerate();
-        let dissent = ballots.filter(|(index, _)| !members.contains(index)).filter_map(
-            |(_, (agent, ballot))| Some((agent.to_string(), ballot.as_ref()?.answer.clone())),
-        );
+        let dissents = |index: &usize| !members.contains(index) && !self.is_adviser(*index);
+        let dissent =
+            ballots.filter(|(index, _)| dissents(index)).filter_map(|(_, (agent, ballot))| {
+                Some((agent.to_string(), ballot.as_ref()?.answer.clone()))
+            });
         let result = TextResult {
             text: leader.map(|group| group.answer.to_owned()).unwrap_or_default(),
             author: members.first().and_then(|index| self.agents.get(*index).cloned()),

@@ -27,6 +27,9 @@ pub(in crate::sessions) struct Panel {
     scores: Vec<Option<JudgeScores>>,
     is_judging: bool,
     tokens: TokenMeter,
+    people: Vec<usize>,
+    /// Words for each participant, for display.
+    names: Vec<String>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -95,6 +98,8 @@ impl Protocol for Panel {
             scores: vec![None; table.agents.len()],
             is_judging: false,
             tokens: TokenMeter::new(options, table.agents, &solvers)?,
+            people: table.people(),
+            names: table.agents.iter().map(|agent| table.plan.label_of(agent)).collect(),
         })
     }
 
@@ -188,7 +193,7 @@ impl Protocol for Panel {
 
 impl Panel {
     fn name(&self, index: usize) -> String {
-        self.agents.get(index).map(Name::to_string).unwrap_or_default()
+        self.names.get(index).cloned().unwrap_or_default()
     }
 
     /// Returns the participants that score answers.
@@ -210,10 +215,15 @@ impl Panel {
         sum.checked_div(count)
     }
 
-    /// Returns the sum and the number of the scores of an answer.
+    /// Returns the sum and the number of the scores of an answer. If people have scored it, only
+    /// their scores count (K8).
     fn points(&self, index: usize) -> (u64, u64) {
-        let scores = self.scores.iter().flatten().filter_map(|judge| judge.points.get(&index));
-        scores.fold((0, 0), |(sum, count), points| (sum + points, count + 1))
+        let score_by = |judge: usize| self.scores.get(judge)?.as_ref()?.points.get(&index).copied();
+        let mut scores: Vec<u64> = self.people.iter().copied().filter_map(score_by).collect();
+        if scores.is_empty() {
+            scores.extend((0..self.scores.len()).filter_map(score_by));
+        }
+        (scores.iter().sum(), scores.len() as u64)
     }
 
     /// Returns the author of the answer with the best mean score. Ties go to the participant listed

@@ -35,6 +35,8 @@ pub(in crate::sessions) struct Review {
     verdicts: Vec<Option<ReviewVerdict>>,
     is_reviewing: bool,
     tokens: TokenMeter,
+    /// People among the reviewers. No text is accepted without each of them (K8).
+    people: Vec<usize>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -93,6 +95,7 @@ impl Protocol for Review {
             verdicts: vec![None; table.agents.len()],
             is_reviewing: false,
             tokens: TokenMeter::new(options, table.agents, &[0])?,
+            people: table.people().into_iter().filter(|index| *index != 0).collect(),
         })
     }
 
@@ -147,7 +150,8 @@ impl Protocol for Review {
             let reviewers: Vec<usize> =
                 self.reviewers.iter().copied().filter(has_verdict).collect();
             self.reviewers = reviewers;
-            let is_last_round = self.dissent().is_empty() || self.round >= self.rounds;
+            let is_last_round =
+                self.dissent().is_empty() || self.round >= self.rounds || self.lacks_person();
             if is_last_round || !self.tokens.start_round(&[0]) {
                 return RunStep::End(self.finish());
             }
@@ -196,6 +200,11 @@ impl Protocol for Review {
 }
 
 impl Review {
+    /// Returns `true` if a person has failed to review a proposal.
+    fn lacks_person(&self) -> bool {
+        self.people.iter().any(|person| !self.reviewers.contains(person))
+    }
+
     fn count_accepting(&self) -> u64 {
         self.verdicts.iter().flatten().filter(|verdict| verdict.accepts).count() as u64
     }
@@ -213,7 +222,8 @@ impl Review {
     fn finish(&self) -> RunResult {
         let accept_count = self.count_accepting();
         let dissent = self.dissent();
-        let settled = self.is_reviewing && accept_count > 0 && dissent.is_empty();
+        let settled =
+            self.is_reviewing && accept_count > 0 && dissent.is_empty() && !self.lacks_person();
         // The verdicts are about the previous proposal until the next review.
         let reviewed_proposal = if self.is_reviewing { None } else { self.rejected.as_ref() };
         let text = reviewed_proposal.or(self.proposal.as_ref());

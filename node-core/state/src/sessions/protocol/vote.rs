@@ -14,7 +14,7 @@ use crate::sessions::{
 
 /// Run of a vote.
 ///
-/// The required number of ballots refers to all participants, including those without a response.
+/// The required number of ballots refers to all voters, including those without a response.
 /// An abstention is a response for no option.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::sessions) struct Vote {
@@ -26,6 +26,8 @@ pub(in crate::sessions) struct Vote {
     early: bool,
     agents: Vec<Name>,
     ballots: Vec<Option<VoteBallot>>,
+    /// Participants whose ballots are not counted.
+    advisers: Vec<usize>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,7 +61,8 @@ impl Protocol for Vote {
     const NAME: &'static str = "vote";
     const VERSION: u32 = 1;
     const DOC: &'static str = "Each participant has one ballot, and an option wins by the chosen \
-        rule. With the rule `unanimous`, any dissent or absence blocks.";
+        rule. If people take part, the others only advise them. With the rule `unanimous`, the \
+        dissent or absence of any participant blocks.";
     const PARTICIPANT_RANGE: (usize, usize) = (1, 50);
     const QUORUM: u8 = 50;
     const NOTIFIES: bool = false;
@@ -125,6 +128,8 @@ impl Protocol for Vote {
             early: options.text("early") == "yes",
             agents: table.agents.to_vec(),
             ballots: vec![None; table.agents.len()],
+            // Unanimity lets a model or an agent block a decision, but never make one.
+            advisers: if rule == VoteRule::Unanimous { Vec::new() } else { table.advisers() },
         })
     }
 
@@ -161,7 +166,7 @@ impl Protocol for Vote {
     }
 
     fn tally(&self) -> RunTally {
-        let max = self.ballots.len() as u64;
+        let max = self.voter_count();
         let rows = self.options.iter().zip(self.counts());
         let rows = rows.map(|(label, count)| TallyRow { label: label.clone(), amount: count, max });
         let threshold = Threshold { label: self.rule.describe(), amount: self.required_ballots() };
@@ -187,21 +192,35 @@ impl Protocol for Vote {
         let ballot = self.ballots.get(index)?.as_ref()?;
         Some(ballot.option? == winner)
     }
+
+    fn is_adviser(&self, index: usize) -> bool {
+        self.advisers.contains(&index)
+    }
 }
 
 impl Vote {
+    fn voter_count(&self) -> u64 {
+        self.counted_ballots().count() as u64
+    }
+
+    /// Returns the ballot of each voter; `None` without a response.
+    fn counted_ballots(&self) -> impl Iterator<Item = Option<&VoteBallot>> {
+        let ballots = self.ballots.iter().enumerate();
+        ballots.filter(|(index, _)| !self.is_adviser(*index)).map(|(_, ballot)| ballot.as_ref())
+    }
+
     /// Returns the number of ballots for each option.
     fn counts(&self) -> Vec<u64> {
         let count_for = |option| {
             let is_for_option = |ballot: &&VoteBallot| ballot.option == Some(option);
-            self.ballots.iter().flatten().filter(is_for_option).count() as u64
+            self.counted_ballots().flatten().filter(is_for_option).count() as u64
         };
         (0..self.options.len()).map(count_for).collect()
     }
 
     /// Returns the number of ballots required to win.
     fn required_ballots(&self) -> u64 {
-        let voters = self.ballots.len() as u64;
+        let voters = self.voter_count();
         match self.rule {
             VoteRule::Majority => voters / 2 + 1,
             VoteRule::SuperMajority => (voters * 2).div_ceil(3),
@@ -243,21 +262,24 @@ impl Vote {
         let counts = self.counts();
         let winner = self.winner(&counts).and_then(|winner| self.options.get(winner));
         let top_count = counts.iter().max().copied().unwrap_or_default();
-        let agents_where = |predicate: &dyn Fn(usize, Option<&VoteBallot>) -> bool| -> Vec<&Name> {
+        let agents_where = |predicate: &dyn Fn(Option<&VoteBallot>) -> bool| -> Vec<&Name> {
             let voters = self.agents.iter().zip(&self.ballots).enumerate();
-            let matches = voters.filter(|(index, (_, ballot))| predicate(*index, ballot.as_ref()));
+            let matches = voters.filter(|(index, (_, ballot))| {
+                !self.is_adviser(*index) && predicate(ballot.as_ref())
+            });
             matches.map(|(_, (agent, _))| agent).collect()
         };
         let leader = counts.iter().position(|count| *count == top_count);
-        let absent = agents_where(&|_, ballot| ballot.is_none());
+        let absent = agents_where(&|ballot| ballot.is_none());
         let abstained =
-            agents_where(&|_, ballot| ballot.is_some_and(|ballot| ballot.option.is_none()));
-        let dissent = agents_where(&|_, ballot| {
+            agents_where(&|ballot| ballot.is_some_and(|ballot| ballot.option.is_none()));
+        let dissent = agents_where(&|ballot| {
             ballot.and_then(|ballot| ballot.option).is_some_and(|option| Some(option) != leader)
         });
-        let eligible = self.ballots.len();
+        let eligible = self.voter_count();
         let summary = match winner {
-            Some(winner) => format!("{winner}, with {top_count} of {eligible} ballots"),
+            Some(winner) if eligible == 1 => winner.clone(),
+            Some(winner) => format!("{winner}, with {top_count} of {eligible} votes"),
             None if self.rule == VoteRule::Unanimous => format!(
                 "not unanimous: {} against, {} abstained, {} did not answer",
                 dissent.len(),
@@ -265,11 +287,11 @@ impl Vote {
                 absent.len()
             ),
             None if top_count >= self.required_ballots() => {
-                format!("a tie at {top_count} of {eligible} ballots")
+                format!("a tie at {top_count} of {eligible} votes")
             }
             None => {
                 format!(
-                    "no option has the required {} of {eligible} ballots",
+                    "no option has the required {} of {eligible} votes",
                     self.required_ballots()
                 )
             }

@@ -9,7 +9,7 @@ use super::{
     parse_answer, percent,
 };
 use crate::sessions::{
-    InvalidOption, ParticipantHistory, ProtocolOption, ProtocolOptionKind, SessionError,
+    InvalidOption, ParticipantRecord, ProtocolOption, ProtocolOptionKind, SessionError,
     SessionOptions,
 };
 
@@ -28,10 +28,8 @@ pub(in crate::sessions) struct Weighted {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct WeightedVoter {
     agent: Name,
-    /// Weight in thousandths.
+    /// Weight in thousandths; 0 for an adviser.
     weight: u64,
-    /// Derivation of the weight, for display.
-    basis: String,
     ballot: Option<WeightedBallot>,
 }
 
@@ -92,8 +90,13 @@ impl Protocol for Weighted {
     ];
 
     fn begin(options: &SessionOptions, table: &ParticipantTable<'_>) -> Result<Self, SessionError> {
-        let mut voters: Vec<WeightedVoter> =
-            table.agents.iter().map(|agent| WeightedVoter::new(agent, options, table)).collect();
+        let advisers = table.advisers();
+        let voter = |(index, agent): (usize, &Name)| WeightedVoter {
+            agent: agent.clone(),
+            weight: if advisers.contains(&index) { 0 } else { weight_of(agent, options, table) },
+            ballot: None,
+        };
+        let mut voters: Vec<WeightedVoter> = table.agents.iter().enumerate().map(voter).collect();
         cap_greatest_weight(&mut voters);
         Ok(Self {
             threshold: options.number("threshold").unwrap_or(60),
@@ -147,7 +150,7 @@ impl Protocol for Weighted {
             unit: "‰ of all weight".to_owned(),
             rows: vec![
                 row("support", self.support() * 1_000 / self.maximum_support().max(1)),
-                row("weight that spoke", answered_weight / self.total_weight().max(1)),
+                row("answered", answered_weight / self.total_weight().max(1)),
             ],
             threshold: Some(Threshold {
                 label: format!("{} % support", self.threshold),
@@ -158,7 +161,13 @@ impl Protocol for Weighted {
 
     fn participant_note(&self, index: usize) -> String {
         let Some(voter) = self.voters.get(index) else { return String::new() };
-        let weight = format!("weight {} ({})", format_thousandths(voter.weight), voter.basis);
+        let weight = match voter.weight {
+            0 => "only advises".to_owned(),
+            weight => format!(
+                "counts for {} of the result",
+                percent(weight * 1_000 / self.total_weight())
+            ),
+        };
         let Some(ballot) = &voter.ballot else { return weight };
         let summary = format!("{} % for it, {} % sure; {weight}", ballot.vote, ballot.confidence);
         match ballot.reason.as_str() {
@@ -171,6 +180,10 @@ impl Protocol for Weighted {
         let ballot = self.voters.get(index)?.ballot.as_ref()?;
         let is_approved = self.is_approved(self.support());
         (ballot.vote != 50).then_some((ballot.vote > 50) == is_approved)
+    }
+
+    fn is_adviser(&self, index: usize) -> bool {
+        self.voters.get(index).is_some_and(|voter| voter.weight == 0)
     }
 }
 
@@ -226,7 +239,8 @@ impl Weighted {
         RunResult {
             settled,
             summary: format!(
-                "{band}: support {} of all weight, {} % needed",
+                "{}: support {}, {} % needed",
+                if settled { "approved" } else { "not approved" },
                 percent(thousandths),
                 self.threshold
             ),
@@ -240,37 +254,25 @@ impl Weighted {
 }
 
 impl WeightedVoter {
-    fn new(agent: &Name, options: &SessionOptions, table: &ParticipantTable<'_>) -> Self {
-        let (weight, basis) = match options.text("weights") {
-            "equal" => (1_000, "equal".to_owned()),
-            "performance" => {
-                let performance = table.history.record_of(agent).performance();
-                (weight_for_score(performance), format!("performance {}", percent(performance)))
-            }
-            _ => expertise(agent, table.history, table.domain),
-        };
-        Self { agent: agent.clone(), weight, basis, ballot: None }
-    }
-
     fn support(&self) -> u64 {
         self.ballot.as_ref().map_or(0, |ballot| self.weight * ballot.confidence * ballot.vote)
     }
 }
 
-/// Returns the weight for 0.3 accuracy + 0.2 consistency + 0.3 domain + 0.2 performance.
-fn expertise(agent: &Name, history: &ParticipantHistory, domain: &Name) -> (u64, String) {
-    let record = history.record_of(agent);
-    let [accuracy, consistency, domain_accuracy, performance] =
-        [record.accuracy(), record.consistency(), record.in_domain(domain), record.performance()];
-    let score = (accuracy * 3 + consistency * 2 + domain_accuracy * 3 + performance * 2) / 10;
-    let basis = format!(
-        "accuracy {}, consistency {}, domain {}, performance {}",
-        percent(accuracy),
-        percent(consistency),
-        percent(domain_accuracy),
-        percent(performance)
-    );
-    (weight_for_score(score), basis)
+/// Returns the weight of a voter in thousandths.
+fn weight_of(agent: &Name, options: &SessionOptions, table: &ParticipantTable<'_>) -> u64 {
+    let record = table.history.record_of(agent);
+    match options.text("weights") {
+        "equal" => 1_000,
+        "performance" => weight_for_score(record.performance()),
+        _ => weight_for_score(expertise(&record, &table.plan.domain)),
+    }
+}
+
+/// Returns 0.3 accuracy + 0.2 consistency + 0.3 domain + 0.2 performance, in thousandths.
+fn expertise(record: &ParticipantRecord, domain: &Name) -> u64 {
+    let correctness = record.accuracy() + record.in_domain(domain);
+    (correctness * 3 + (record.consistency() + record.performance()) * 2) / 10
 }
 
 /// Returns the weight for a score x, both in thousandths: 2·x^0.7 from 0.8 on, 1.5·x from 0.6 on,
@@ -306,7 +308,6 @@ fn cap_greatest_weight(voters: &mut [WeightedVoter]) {
     let Some(greatest) = voters.iter_mut().max_by_key(|voter| voter.weight) else { return };
     let others = total - greatest.weight;
     if others > 0 && greatest.weight > others {
-        greatest.basis.push_str(", cut to half of all");
         greatest.weight = others;
     }
 }
@@ -314,9 +315,4 @@ fn cap_greatest_weight(voters: &mut [WeightedVoter]) {
 fn unknown_vote() -> InvalidOption {
     let choices = ["approve", "neutral", "reject", "0 to 100"];
     InvalidOption::InvalidChoice { choices: choices.map(ToOwned::to_owned).to_vec() }
-}
-
-/// Formats thousandths as a decimal number.
-fn format_thousandths(number: u64) -> String {
-    format!("{}.{:03}", number / 1_000, number % 1_000)
 }

@@ -26,7 +26,7 @@ fn only_the_answer_of_the_addressed_person_is_a_ballot() {
 
     answer(&mut state, OTHER, r#""reject""#).unwrap();
 
-    assert_eq!(get(&state, session).result_text(), "reject, with 1 of 1 ballots");
+    assert_eq!(get(&state, session).result_text(), "reject");
     assert_eq!(state.sessions().iter_running().count(), 0);
 }
 
@@ -44,6 +44,21 @@ fn reviewer_is_asked_in_turn_and_sees_the_text() {
     answer(&mut state, OTHER, r#"{"accept":false}"#).unwrap();
 
     assert_eq!(get(&state, session).phase, "revising");
+}
+
+#[test]
+fn sessions_are_numbered_without_gaps_and_show_the_deadline_of_their_question() {
+    let mut state = ClusterState::default();
+    let first = start(&mut state, "vote", 1, "a");
+    answer(&mut state, OTHER, r#""reject""#).unwrap();
+    apply(&mut state, STEWARD, SessionCommand::Start(Box::new(plan("vote", 0, &[])))).unwrap_err();
+
+    let second = start(&mut state, "vote", 1, "a");
+
+    assert_eq!([first, second], [1, 2]);
+    let question = &open_question(&state).unwrap().plan;
+    assert_eq!((question.text.as_str(), question.session), ("Deploy?", Some(second)));
+    assert_eq!(get(&state, second).row(0).remaining_ms, question.timeout_ms);
 }
 
 #[test]
@@ -84,7 +99,7 @@ fn start(state: &mut ClusterState, protocol: &str, participants: usize, person: 
 fn answer(state: &mut ClusterState, by: NodeId, answer: &str) -> ApplyResult {
     let question = open_question(state).unwrap().id;
     let answer = answer.to_owned();
-    apply(state, by, QuestionCommand::Answer { question, role: Role::Worker, answer })
+    apply(state, by, QuestionCommand::Answer { question, role: Role::Worker, answer, device: None })
 }
 
 fn apply(state: &mut ClusterState, by: NodeId, command: impl Into<Proposal>) -> ApplyResult {

@@ -34,11 +34,8 @@ fn expertise_is_made_of_accuracy_consistency_domain_and_performance() {
     let view = log.session(vote).view(0);
     let remarks: Vec<_> =
         view.participants.iter().map(|participant| participant.remark.as_str()).collect();
-    assert!(
-        remarks[0].starts_with("weight 1.125 (accuracy 100 %, consistency 100 %"),
-        "{remarks:?}"
-    );
-    assert!(remarks[2].starts_with("weight 0.600"), "{remarks:?}");
+    assert_eq!(remarks[0], "counts for 39.4 % of the result", "1.125 of 2.85");
+    assert_eq!(remarks[2], "counts for 21 % of the result", "0.6 of 2.85");
 }
 
 #[test]

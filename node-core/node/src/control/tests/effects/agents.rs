@@ -36,6 +36,7 @@ pub(super) async fn agents(person: &Person<'_>) {
         person.id()
     );
     assert_eq!(person.run("agent.spec", name.clone()).await["capabilities"], json!(["add"]));
+    assert_eq!(person.run("agent.availability", name.clone()).await["agents"][0]["name"], "adder");
     assert_eq!(person.run("agent.lease", name.clone()).await, Value::Null);
     assert_eq!(person.run("agent.logs", name.clone()).await["lines"], json!([]));
     assert_eq!(person.run("agent.state", name.clone()).await["text"], "7");
@@ -140,7 +141,12 @@ pub(super) async fn jobs(person: &Person<'_>) {
     person.await_value(list(), "/0/can_resume", true).await;
     person.run("map.resume", started.clone()).await;
     person.await_value(("map.items", started.clone()), "/0/state", "queued").await;
-    person.run("map.cancel", started).await;
+    person.run("map.cancel", started.clone()).await;
+
+    person.await_value(list(), "/0/can_repeat", true).await;
+    let repeated = person.run("map.repeat", started).await;
+    person.await_value(("map.items", repeated.clone()), "/0/state", "queued").await;
+    person.run("map.cancel", repeated).await;
 }
 
 pub(super) async fn schedules(person: &Person<'_>) {

@@ -116,27 +116,32 @@ pub(super) async fn traces(person: &Person<'_>) {
     assert_eq!(person.run("trace.list", json!({})).await["traces"][0]["trace"], trace);
 }
 
-/// Tests the alert commands. Every machine uses more than 1 % of its memory, which raises the
-/// alert.
-pub(super) async fn alerts(person: &Person<'_>) {
+/// Tests the commands for problems. Every machine uses more than 1 % of its memory.
+pub(super) async fn problems(person: &Person<'_>) {
     let changes = [("alerts.after", "1s"), ("alerts.memory", "1")];
     let changes = changes.map(|(key, value)| json!({ "key": key, "value": value }));
     person.run("setting.change", json!({ "changes": changes })).await;
-    assert_eq!(person.await_row("alert.rules", "rule", "memory").await["raise"], 1.0);
-    let alert = person.await_row("alert.list", "rule", "memory").await;
-    assert_eq!(alert["state"], "active");
-    person.await_row("alert.history", "rule", "memory").await;
-
-    let alert_key = json!({ "rule": "memory", "subject": alert["subject"] });
-    let alert_after = async |command: &str| {
-        person.run(command, alert_key.clone()).await;
-        person.await_row("alert.list", "rule", "memory").await
+    assert_eq!(person.await_row("problem.rules", "rule", "memory").await["raise"], 1.0);
+    let key = json!({ "rule": "memory", "subject": { "node": person.id() } });
+    let await_dismissed = async |dismissed: bool| {
+        let is_expected = |problem: &Value| {
+            problem["rule"] == "memory"
+                && problem["subject"] == key["subject"]
+                && problem["dismissed"] == dismissed
+        };
+        let is_listed =
+            |status: &Value| status["problems"].as_array().unwrap().iter().any(is_expected);
+        person.await_reply(("status.get", json!({})), is_listed).await;
     };
+    await_dismissed(false).await;
+
+    person.run("problem.dismiss", key.clone()).await;
+    await_dismissed(true).await;
+    person.run("problem.restore", key.clone()).await;
+    await_dismissed(false).await;
+
     // No address is configured here; `settings/tests/effects.rs` covers that case.
-    assert_eq!(person.run("alert.test", json!({})).await, json!([]));
-    assert_eq!(alert_after("alert.mute").await["muted"]["by"], person.id());
-    assert_eq!(alert_after("alert.unmute").await["muted"], Value::Null);
-    assert_eq!(alert_after("alert.acknowledge").await["acknowledged"]["by"], person.id());
+    assert_eq!(person.run("problem.test", json!({})).await, json!([]));
 }
 
 pub(super) async fn nodes(person: &Person<'_>) {

@@ -230,17 +230,10 @@ pub(super) async fn reservations(person: &Person<'_>) {
     person.run("allowance.set", allowance).await;
     assert_eq!(person.await_row("allowance.list", "account", &owner).await["limit"], 150);
 
-    let offer = json!({
-        "target": { "computer": person.id() }, "start": "1h", "length_ms": 3_600_000, "count": 2,
-        "options": { "buy_now": 5 },
-    });
-    let numbers = person.run("reservation.offer", offer).await["reservations"].clone();
-    for (index, command) in ["reservation.release", "reservation.cancel"].into_iter().enumerate() {
-        let list = || ("reservation.list", json!({}));
-        let phase = format!("/{index}/phase");
-        person.run("auction.bid", json!({ "auction": numbers[index], "amount": 5 })).await;
-        person.await_value(list(), &phase, "booked").await;
-        person.run(command, json!({ "reservation": numbers[index] })).await;
-        person.await_value(list(), &phase, "released").await;
-    }
+    let request = json!({ "target": { "computer": person.id() }, "length_ms": 3_600_000 });
+    let list = || ("reservation.list", json!({}));
+    person.run("reservation.create", request).await;
+    person.await_value(list(), "/0/phase", "active").await;
+    person.run("reservation.release", json!({ "reservation": 1 })).await;
+    person.await_value(list(), "/0/phase", "released").await;
 }

@@ -1,195 +1,202 @@
-//! A month of metrics on disk: reading, torn writes, and size.
+//! A month of metrics on disk: torn writes, compaction, size, and copies.
 
-use std::{fs, path::Path};
+use std::{collections::BTreeMap, fs, path::Path};
 
-use covey_core::monitor::{Histogram, Metric, MetricKind, NodeMinute, Point, SubjectMinute};
-use covey_types::{
-    NodeId,
-    alert::{MetricSubject, Subject},
-};
+use covey_core::monitor::{Metric, MetricKind, MetricRecord, MetricSource, Point, SourceSummary};
+use covey_types::{alert::MetricSubject, wire};
+use tempfile::TempDir;
 
 use crate::observe::monitor::history::MetricHistory;
 
-const HOUR: u64 = 472_000;
+const HOUR: u64 = 3_600;
+/// Start of an hour, in seconds since the Unix epoch.
+const START: u64 = 472_000 * HOUR;
+/// Name of the file with the slices from [`START`] on.
+const FIRST_FILE: &str = "2832000.recent";
 
 #[test]
-fn minutes_are_read_in_order_and_within_the_range() {
-    let folder = tempfile::tempdir().unwrap();
-    let history = MetricHistory::new(folder.path().to_owned());
-    for at in HOUR * 60 - 3..HOUR * 60 + 3 {
-        history.append(&minute(at, 2)).unwrap();
-    }
-
-    let minutes = history.read(HOUR * 60 - 2, HOUR * 60 + 1, |_| true).unwrap();
-
-    let times: Vec<u64> = minutes.iter().map(|minute| minute.at).collect();
-    assert_eq!(times, [HOUR * 60 - 2, HOUR * 60 - 1, HOUR * 60]);
-    assert_eq!(minutes[0], minute(HOUR * 60 - 2, 2));
-}
-
-#[test]
-fn only_requested_series_are_loaded() {
-    let folder = tempfile::tempdir().unwrap();
-    let history = MetricHistory::new(folder.path().to_owned());
-    history.append(&minute(HOUR * 60, 20)).unwrap();
-
-    let minutes = history.read(0, u64::MAX, |subject| subject.node().is_some()).unwrap();
-
-    assert_eq!(minutes[0].subjects.len(), 1);
-}
-
-#[test]
-fn torn_tail_hides_no_earlier_minute() {
-    let folder = tempfile::tempdir().unwrap();
-    let history = MetricHistory::new(folder.path().to_owned());
-    history.append(&minute(HOUR * 60, 3)).unwrap();
-    history.append(&minute(HOUR * 60 + 1, 3)).unwrap();
-    let path = folder.path().join(format!("{HOUR}.hour"));
+fn slice_after_a_torn_tail_or_another_format_is_read() {
+    let (history, folder) = history_with([0, 10], 3);
+    let path = folder.path().join(FIRST_FILE);
     let intact = fs::read(&path).unwrap();
-
-    for cut in [1, 9, 200] {
-        fs::write(&path, &intact[..intact.len() - cut]).unwrap();
-        assert_eq!(history.read(0, u64::MAX, |_| true).unwrap().len(), 1, "{cut}");
-    }
-    let mut flipped = intact;
-    *flipped.last_mut().unwrap() ^= 1;
-    fs::write(&path, flipped).unwrap();
-    assert_eq!(history.read(0, u64::MAX, |_| true).unwrap().len(), 1);
-}
-
-#[test]
-fn minute_after_a_torn_tail_or_another_format_is_read() {
-    let folder = tempfile::tempdir().unwrap();
-    let history = MetricHistory::new(folder.path().to_owned());
-    history.append(&minute(HOUR * 60, 3)).unwrap();
-    history.append(&minute(HOUR * 60 + 1, 3)).unwrap();
-    let path = folder.path().join(format!("{HOUR}.hour"));
-    let intact = fs::read(&path).unwrap();
+    let mut flipped = intact.clone();
+    flipped[intact.len() - 20] ^= 1;
     let cases = [
-        (intact[..intact.len() - 9].to_vec(), vec![0, 2]),
-        ([intact.as_slice(), &[0; 64]].concat(), vec![0, 1, 2]),
-        (intact[..3].to_vec(), vec![2]),
-        (Vec::new(), vec![2]),
-        (b"covey-m2 and more".to_vec(), vec![2]),
+        (intact[..intact.len() - 9].to_vec(), vec![0]),
+        (flipped, vec![0]),
+        ([intact.as_slice(), &[0; 64]].concat(), vec![0, 10]),
+        (intact[..3].to_vec(), vec![]),
+        (Vec::new(), vec![]),
+        ([b"covey-m9", &intact[8..]].concat(), vec![]),
     ];
 
-    for (content, expected) in cases {
+    for (content, mut expected) in cases {
         fs::write(&path, content).unwrap();
-        let restarted = MetricHistory::new(folder.path().to_owned());
-        restarted.append(&minute(HOUR * 60 + 2, 3)).unwrap();
+        assert_eq!(times(&history), expected);
 
-        let minutes = restarted.read(0, u64::MAX, |_| true).unwrap();
-        let offsets: Vec<u64> = minutes.iter().map(|minute| minute.at - HOUR * 60).collect();
-        assert_eq!(offsets, expected);
+        history.append(&slice(20, 3)).unwrap();
+
+        expected.push(20);
+        assert_eq!(times(&history), expected);
     }
 }
 
 #[test]
-fn wrong_clock_deletes_no_hour() {
-    let folder = tempfile::tempdir().unwrap();
-    let history = MetricHistory::new(folder.path().to_owned());
+fn wrong_clock_deletes_nothing() {
+    let mut seconds = [50, 51, 52, 53, 9_000, 0, 50, 54, 55, 56].map(|hour| hour * HOUR);
+    seconds[6] += 10;
 
-    for hour in [HOUR, HOUR + 1, HOUR + 9_000, 0, HOUR + 2] {
-        history.append(&minute(hour * 60, 1)).unwrap();
-    }
+    let (history, _folder) = history_with(seconds, 0);
 
-    assert_eq!(history.read(HOUR * 60, (HOUR + 3) * 60, |_| true).unwrap().len(), 3);
+    assert_eq!(times(&history).len(), seconds.len());
 }
 
 #[test]
-fn another_format_is_not_read() {
-    let folder = tempfile::tempdir().unwrap();
-    let history = MetricHistory::new(folder.path().to_owned());
-    fs::write(folder.path().join(format!("{HOUR}.hour")), b"covey-m9 and more").unwrap();
+fn crash_during_a_compaction_counts_nothing_twice() {
+    let (history, folder) = history_with([0, 600, 1_200], 0);
+    let path = folder.path().join(FIRST_FILE);
+    let compacted = fs::read(&path).unwrap();
+    history.append(&slice(1_800, 0)).unwrap();
+    assert!(!path.exists());
 
-    assert_eq!(history.read(0, u64::MAX, |_| true).unwrap(), []);
-}
+    fs::write(&path, compacted).unwrap();
+    assert_eq!(times(&history), [0, 600, 1_200, 1_800]);
 
-#[test]
-fn hours_older_than_two_days_become_quarters() {
-    let folder = tempfile::tempdir().unwrap();
-    let history = MetricHistory::new(folder.path().to_owned());
-    let cpu = |at: u64, value: f32, seconds: u32| {
-        let points = [(Metric::Cpu, Point::of(value))];
-        let node = SubjectMinute::new(Subject::Node(NodeId([1; 32])), points, None);
-        NodeMinute { at, subjects: vec![node.with_seconds(seconds)] }
-    };
-    history.append(&cpu(HOUR * 60 + 16, 10.0, 60)).unwrap();
-    history.append(&cpu(HOUR * 60 + 17, 90.0, 20)).unwrap();
-    let path = folder.path().join(format!("{HOUR}.hour"));
-    let hour_file = fs::read(&path).unwrap();
-
-    for hour in HOUR + 1..HOUR + 50 {
-        history.append(&minute(hour * 60, 0)).unwrap();
-    }
-
-    let first_hour = || history.read(HOUR * 60, (HOUR + 1) * 60, |_| true).unwrap();
-    let [quarter] = &first_hour()[..] else { panic!("{:?}", first_hour()) };
-    let expected = Point { min: 10.0, mean: 30.0, max: 90.0, last: 90.0 };
-    assert_eq!((quarter.at, quarter.subjects[0].seconds), (HOUR * 60 + 15, 80));
-    assert_eq!(quarter.subjects[0].point(Metric::Cpu), Some(expected));
-    // A crash before the deletion leaves the hour in both tiers.
-    fs::write(&path, hour_file).unwrap();
-    assert_eq!(first_hour().len(), 2);
+    history.append(&slice(2_400, 0)).unwrap();
+    assert_eq!(times(&history), [0, 600, 1_200, 1_800, 2_400]);
 }
 
 #[test]
 fn files_are_deleted_after_a_month_or_above_the_size_limit() {
-    let folder = tempfile::tempdir().unwrap();
-    let history = MetricHistory::new(folder.path().to_owned());
-    let end = HOUR + 40 * 24;
-    for hour in HOUR..end {
-        history.append(&minute(hour * 60, 0)).unwrap();
-    }
-    let oldest = history.read(0, u64::MAX, |_| true).unwrap()[0].at;
-    let days = (end * 60 - oldest) / (24 * 60);
+    let end = 40 * 24;
+    let (history, folder) = history_with((0..end).map(|hour| hour * HOUR), 0);
+    let days = (end - times(&history)[0] / HOUR) / 24;
     assert!((31..=34).contains(&days), "{days}");
 
-    let small_history = history.with_max_len(4_000);
-    small_history.append(&minute(end * 60, 0)).unwrap();
+    history.with_max_len(4_000).append(&slice(end * HOUR, 0)).unwrap();
 
     // The newest file of each tier may exceed the limit.
-    let remaining_size = size(folder.path());
-    assert!(remaining_size <= 30_000, "{remaining_size}");
+    assert!(size(folder.path()) <= 30_000, "{}", size(folder.path()));
 }
 
-/// Disk usage of a node with 20 agents, of which every metric changes every minute.
 #[test]
 fn month_of_20_busy_agents_stays_within_80_mb() {
-    /// Records of two days by the minute, and of 32 days by the quarter.
-    const RECORDS: u64 = 49 * 60 + 32 * 96;
-    let folder = tempfile::tempdir().unwrap();
-    let history = MetricHistory::new(folder.path().to_owned());
+    /// Slices of half an hour, minutes of two days, and quarters of 32 days.
+    const RECORDS: usize = 180 + 49 * 60 + 32 * 96;
 
-    history.append(&minute(HOUR * 60, 20)).unwrap();
+    let (_, folder) = history_with([0], 20);
 
     let month = size(folder.path()) * RECORDS;
     assert!(month <= 80_000_000, "{month}");
 }
 
-fn size(folder: &Path) -> u64 {
-    fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().metadata().unwrap().len()).sum()
+#[test]
+fn copy_catches_up_after_an_absence_and_then_gets_only_the_new_slice() {
+    let (original, folder) = history_with([0, 10], 1);
+    let (copy, copy_folder) = history_with([], 0);
+    mirror(&original, &copy, false);
+
+    for hour in 1..60 {
+        original.append(&slice(hour * HOUR, 20)).unwrap();
+    }
+    assert!(mirror(&original, &copy, true) > 256 << 10, "more than one response");
+    assert!(contents(copy_folder.path()) == contents(folder.path()));
+
+    original.append(&slice(59 * HOUR + 10, 0)).unwrap();
+    assert!(mirror(&original, &copy, true) < 1_000);
+    assert_eq!(copy.end(), Some(START + 59 * HOUR + 20));
 }
 
-/// Returns a minute in which every metric changed, and each agent handled 600 messages of 1 to 3
-/// ms.
-fn minute(at: u64, agents: u16) -> NodeMinute {
-    let points = |subject: Subject| {
-        let kind =
-            if subject.node().is_some() { MetricSubject::Node } else { MetricSubject::Agent };
-        let metrics = Metric::ALL.iter().copied().filter(move |metric| {
+#[test]
+fn copy_follows_an_original_that_lost_its_tail() {
+    let (original, folder) = history_with([0], 0);
+    let path = folder.path().join(FIRST_FILE);
+    let synced = fs::read(&path).unwrap();
+    original.append(&slice(10, 0)).unwrap();
+    let (copy, _copy_folder) = history_with([], 0);
+    mirror(&original, &copy, false);
+
+    fs::write(&path, synced).unwrap();
+    original.append(&slice(90, 0)).unwrap();
+    mirror(&original, &copy, true);
+
+    assert_eq!(times(&copy), [0, 90]);
+}
+
+#[test]
+fn copy_stops_growing_at_the_size_limit() {
+    let (original, _folder) = history_with([0, 600], 0);
+    let (copy, _copy_folder) = history_with([], 0);
+    let update = original.mirror_update(&copy.mirror_query(false).unwrap()).unwrap();
+
+    assert!(copy.with_max_len(10).apply(&update).is_err());
+}
+
+/// Updates a copy until it is complete, and returns the bytes of all queries and responses.
+fn mirror(original: &MetricHistory, copy: &MetricHistory, was_complete: bool) -> usize {
+    let mut len = 0;
+    for round in 0..10 {
+        let query = copy.mirror_query(was_complete && round == 0).unwrap();
+        let update = original.mirror_update(&query).unwrap();
+        copy.apply(&update).unwrap();
+
+        len += wire::to_bytes(&(query, &update)).unwrap().len();
+        if update.is_complete {
+            return len;
+        }
+    }
+    panic!("the copy does not become complete");
+}
+
+fn history_with(seconds: impl IntoIterator<Item = u64>, agents: u16) -> (MetricHistory, TempDir) {
+    let folder = tempfile::tempdir().unwrap();
+    let history = MetricHistory::new(folder.path().to_owned());
+    let mut record = slice(0, agents);
+    for second in seconds {
+        record.at = START + second;
+        history.append(&record).unwrap();
+    }
+    (history, folder)
+}
+
+/// Returns the starts of all records in order, in seconds after [`START`].
+fn times(history: &MetricHistory) -> Vec<u64> {
+    let mut times = Vec::new();
+    history.visit(&(0..u64::MAX), |record| times.push(record.at - START)).unwrap();
+    times.sort_unstable();
+    times
+}
+
+fn contents(folder: &Path) -> BTreeMap<String, Vec<u8>> {
+    let read = |entry: fs::DirEntry| {
+        (entry.file_name().into_string().unwrap(), fs::read(entry.path()).unwrap())
+    };
+    fs::read_dir(folder).unwrap().flatten().map(read).collect()
+}
+
+fn size(folder: &Path) -> usize {
+    contents(folder).values().map(Vec::len).sum()
+}
+
+/// Returns a slice in which every metric changed, and each agent handled messages of 1 to 3 ms.
+fn slice(second: u64, agents: u16) -> MetricRecord {
+    let summary = |kind: MetricSubject| {
+        let metrics = Metric::ALL.iter().copied().filter(|metric| {
             let is_of_services = (Metric::AgentRequests..=Metric::AgentTokens).contains(metric);
             metric.subject_kind() == kind && metric.kind() == MetricKind::Value && !is_of_services
         });
-        let points = metrics.enumerate().map(|(index, metric)| {
-            let base = f32::from(u16::try_from(index).unwrap());
-            (metric, Point { min: base, mean: base + 1.5, max: base + 9.0, last: base + 2.0 })
-        });
-        let mut latency = Histogram::default();
-        (0..600).for_each(|call| latency.record(1_000_000 + call * 3_333));
-        SubjectMinute::new(subject, points, Some(latency))
+        let points = metrics.map(|metric| (metric, Point::of(1.0).merge(Point::of(9.0)))).collect();
+        let mut summary = SourceSummary { points, ..SourceSummary::default() };
+        (0..600).for_each(|call| summary.latency.record(1_000_000 + call * 3_333));
+        summary
     };
-    let names = (0..agents).map(|agent| format!("shop.order-worker-{agent}").parse().unwrap());
-    let subjects = names.map(Subject::Agent).chain([Subject::Node(NodeId([1; 32]))]);
-    NodeMinute { at, subjects: subjects.map(points).collect() }
+
+    let mut record = MetricRecord::new(START + second);
+    record.sources.insert(MetricSource::Node, summary(MetricSubject::Node));
+    let of_agent = summary(MetricSubject::Agent);
+    for agent in 0..agents {
+        let name = format!("shop.order-worker-{agent}").parse().unwrap();
+        record.sources.insert(MetricSource::Agent(name), of_agent.clone());
+    }
+    record
 }

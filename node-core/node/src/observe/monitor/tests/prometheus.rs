@@ -107,7 +107,7 @@ fn agent() -> AgentMeasure {
         calls: 7,
         failed: 1,
         crashes: 0,
-        cpu_ms: None,
+        cpu_us_per_s: None,
         memory_kib: Some(4),
         latency: None,
     }

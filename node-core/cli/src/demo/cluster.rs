@@ -1,0 +1,121 @@
+//! The three computers of the demo.
+
+use std::path::{Path, PathBuf};
+
+use covey_node::control::{ChangeSettings, GetCoordination, Invite, Join};
+use covey_raft::RaftRole;
+use covey_types::NodeId;
+use futures::future::{join_all, try_join_all};
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+
+use super::{
+    computer::Computer,
+    process::{PATIENCE, retry},
+    view::Action,
+};
+use crate::{CliError, CliResult};
+
+const SETTINGS: [(&str, &str); 5] = [
+    ("cluster.name", "Demo"),
+    // With the default, the cluster would depend on its founder for half a minute.
+    ("voters.probation", "1s"),
+    // The load of the user's machine would appear as a problem of each computer.
+    ("alerts.cpu", "0"),
+    ("alerts.memory", "0"),
+    ("alerts.disk", "0"),
+];
+
+#[derive(Debug)]
+pub(super) struct Cluster {
+    /// Executable of Covey.
+    pub(super) program: PathBuf,
+    /// First computer of the user.
+    pub(super) desk: Computer,
+    /// First computer of the guest book.
+    pub(super) attic: Computer,
+    /// Computer whose time is auctioned.
+    pub(super) studio: Computer,
+    /// Name of the computer that served the user last.
+    last_own: Mutex<&'static str>,
+}
+
+impl Cluster {
+    pub(super) fn new(program: PathBuf, folder: &Path) -> Self {
+        let [desk, attic, studio] = ["desk", "attic", "studio"].map(|it| Computer::new(it, folder));
+        Self { program, last_own: Mutex::new(desk.name), desk, attic, studio }
+    }
+
+    pub(super) fn computers(&self) -> [&Computer; 3] {
+        [&self.desk, &self.attic, &self.studio]
+    }
+
+    pub(super) fn running(&self) -> Vec<&Computer> {
+        self.computers().into_iter().filter(|computer| computer.is_on()).collect()
+    }
+
+    pub(super) fn named(&self, name: &str) -> Option<&Computer> {
+        self.computers().into_iter().find(|computer| computer.name == name)
+    }
+
+    pub(super) fn with_id(&self, id: NodeId) -> Option<&Computer> {
+        self.computers().into_iter().find(|computer| computer.id() == Some(id))
+    }
+
+    /// Returns the computer that serves the user; `None` while all are off.
+    ///
+    /// It changes only when it is switched off, so that the commands of a panel go to the same node
+    /// as its subscriptions.
+    pub(super) fn own(&self) -> Option<&Computer> {
+        let mut last_own = self.last_own.lock();
+        let own = self.running().into_iter().min_by_key(|computer| computer.name != *last_own)?;
+        *last_own = own.name;
+        Some(own)
+    }
+
+    /// Returns the action that switches on a computer; `None` while all are on.
+    pub(super) fn switch_on_action(&self) -> Option<Action> {
+        let computer = self.computers().into_iter().rfind(|computer| !computer.is_on())?;
+        Some(Action::switch(computer.name, true))
+    }
+
+    /// Returns the command line of a program of the demo, for an agent or a job.
+    pub(super) fn command_line(&self, role: &str) -> Value {
+        json!([self.program.to_string_lossy(), "demo", "process", role])
+    }
+
+    /// Starts and pairs the computers, and waits until the cluster can do without any one of them.
+    pub(super) async fn form(&self) -> CliResult<()> {
+        try_join_all(self.computers().map(|computer| computer.switch_on(&self.program))).await?;
+
+        let changes =
+            SETTINGS.map(|(key, value)| json!({ "key": key, "target": "cluster", "value": value }));
+        retry(PATIENCE, || self.desk.call::<ChangeSettings>(json!({ "changes": changes }))).await?;
+
+        for computer in [&self.attic, &self.studio] {
+            let join = || async {
+                let invite = self.desk.call::<Invite>(json!({ "role": "admin" })).await?;
+                computer.call::<Join>(json!({ "link": invite.link })).await
+            };
+            retry(PATIENCE, join).await?;
+        }
+        retry(PATIENCE, || self.check_voters()).await
+    }
+
+    async fn check_voters(&self) -> CliResult<()> {
+        let group = self.desk.call::<GetCoordination>(json!({})).await?.group;
+        let members = group.map(|group| group.members).unwrap_or_default();
+        let voters = members
+            .iter()
+            .filter(|member| matches!(member.role, RaftRole::Voter | RaftRole::Leader))
+            .count();
+        if voters < self.computers().len() {
+            return Err(CliError::TimedOut("the computers did not form a cluster".to_owned()));
+        }
+        Ok(())
+    }
+
+    pub(super) async fn switch_all_off(&self) {
+        join_all(self.computers().map(Computer::switch_off)).await;
+    }
+}

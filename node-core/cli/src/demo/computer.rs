@@ -1,0 +1,161 @@
+//! Computer of the demo: a node in its own process, with a power switch.
+
+use std::{
+    fs::{self, File},
+    net::Ipv4Addr,
+    path::{Path, PathBuf},
+    sync::OnceLock,
+};
+
+use covey_node::{
+    StartOptions,
+    base::logging,
+    control::{CommandRequest, Control, GetStatus, Token, endpoint::Endpoint},
+    endpoints::http::HttpEndpoint,
+};
+use covey_types::{NodeId, account::Account, agent::ProgramPolicy};
+use parking_lot::Mutex;
+use serde_json::Value;
+use tokio::process::Child;
+
+use super::{
+    cannot, folder,
+    process::{self, PATIENCE, retry},
+};
+use crate::{
+    CliError, CliResult,
+    client::{Client, RESPONSE_TIMEOUT},
+};
+
+#[derive(Debug)]
+pub(super) struct Computer {
+    pub(super) name: &'static str,
+    /// Folder of the whole demo.
+    demo_folder: PathBuf,
+    /// Known since the first start.
+    id: OnceLock<NodeId>,
+    power: Mutex<Power>,
+}
+
+#[derive(Debug, Default)]
+struct Power {
+    process: Option<Child>,
+    /// Port of the control interface, once the node answers there.
+    port: Option<u16>,
+}
+
+impl Computer {
+    pub(super) fn new(name: &'static str, demo_folder: &Path) -> Self {
+        let demo_folder = demo_folder.to_owned();
+        Self { name, demo_folder, id: OnceLock::new(), power: Mutex::default() }
+    }
+
+    pub(super) fn id(&self) -> Option<NodeId> {
+        self.id.get().copied()
+    }
+
+    /// Returns the account of the computer's owner.
+    pub(super) fn account(&self) -> Option<Account> {
+        self.id().map(Account::Owner)
+    }
+
+    /// Returns the port of the control interface; `None` while the computer is off.
+    pub(super) fn port(&self) -> Option<u16> {
+        if self.has_process() { self.power.lock().port } else { None }
+    }
+
+    pub(super) fn is_on(&self) -> bool {
+        self.port().is_some()
+    }
+
+    fn has_process(&self) -> bool {
+        self.power.lock().process.as_mut().is_some_and(|it| matches!(it.try_wait(), Ok(None)))
+    }
+
+    fn data_folder(&self) -> PathBuf {
+        self.demo_folder.join(self.name)
+    }
+
+    /// Executes the command `R` as the owner of this computer; missing arguments have their defaults.
+    pub(super) async fn call<R: CommandRequest>(&self, arguments: Value) -> CliResult<R::Reply> {
+        let client = Client::find(&self.data_folder())?;
+        let reply = client.call(R::COMMAND, &arguments, RESPONSE_TIMEOUT).await?;
+        serde_json::from_value(reply).map_err(CliError::malformed)
+    }
+
+    /// Starts the node unless it runs, and waits until it answers.
+    pub(super) async fn switch_on(&self, program: &Path) -> CliResult<()> {
+        let log = self.data_folder().with_extension("log");
+        if !self.has_process() {
+            let mut command = process::command(program, "computer");
+            command.arg(&self.demo_folder).arg(self.name).kill_on_drop(true);
+            command.stderr(File::create(&log).map_err(cannot("write a log"))?);
+            // Nothing listens at this socket, so the node doesn't find the user's containers.
+            let socket = self.demo_folder.join("the-demo-runs-no-containers");
+            command.env("DOCKER_HOST", format!("unix://{}", socket.display()));
+            let process = command.spawn().map_err(cannot("start a node"))?;
+            *self.power.lock() = Power { process: Some(process), port: None };
+        }
+
+        let status_unless_ended = || async {
+            if !self.has_process() {
+                return Ok(None);
+            }
+            Client::find(&self.data_folder())?.request(&GetStatus {}).await.map(Some)
+        };
+        let Some(status) = retry(PATIENCE, status_unless_ended).await? else {
+            let log = fs::read_to_string(&log).unwrap_or_default();
+            return Err(CliError::Failed(format!("{} did not start: {}", self.name, log.trim())));
+        };
+
+        self.id.get_or_init(|| status.node);
+        self.power.lock().port = folder::port_in(&self.data_folder());
+        Ok(())
+    }
+
+    /// Kills the node, which gets no time to hand anything over. Its guard kills its programs.
+    pub(super) async fn switch_off(&self) {
+        let process = self.power.lock().process.take();
+        if let Some(mut process) = process {
+            // An error means that the process has ended already.
+            drop(process.kill().await);
+        }
+    }
+}
+
+/// Runs the node of a computer until the demo ends. All nodes have the access token of the demo.
+pub(super) async fn run_node(demo_folder: &Path, name: String) -> CliResult<()> {
+    logging::to_stderr();
+    let demo = Endpoint::find(demo_folder).map_err(cannot("read the access token"))?;
+    let token = demo.and_then(|demo| Token::read(&demo.token)).ok_or(CliError::NoDemo)?;
+
+    let data_dir = demo_folder.join(&name);
+    let options = StartOptions {
+        data_dir: data_dir.clone(),
+        name: Some(name),
+        listen: vec![Ipv4Addr::LOCALHOST.into()],
+        mdns: false,
+        same_machine: Some(demo_folder.join("discovery")),
+        programs: Some(ProgramPolicy::Cluster),
+        is_isolated: true,
+        ..StartOptions::default()
+    };
+    let address = options.control;
+    let serve = async {
+        let node = covey_node::start(options).await?;
+        let control = Control::new(node.clone());
+        let endpoint = HttpEndpoint::open(control, address, token).await?;
+        let _file = endpoint.endpoint().write_to(&data_dir).map_err(cannot("write the address"))?;
+        Err(CliError::Stopped(node.stopped().await))
+    };
+
+    tokio::select! {
+        result = Box::pin(serve) => result,
+        () = process::parent_ended() => cut_power(),
+    }
+}
+
+#[expect(clippy::exit, reason = "an orderly stop would write to a folder that is being deleted")]
+fn cut_power() -> ! {
+    std::process::exit(0)
+}

@@ -1,0 +1,109 @@
+//! Temporary folder of the demo. Each user has one, so that commands find the running demo, and the
+//! next demo deletes the files that a power cut has left.
+
+use std::{
+    env, fs, io,
+    path::{self, Path, PathBuf},
+    time::Duration,
+};
+
+use covey_node::{
+    control::endpoint::Endpoint,
+    driver::{Holder, Lock, LockFailure},
+};
+use covey_os::folder;
+
+use super::{
+    cannot,
+    process::{self, PATIENCE, retry},
+};
+use crate::{CliError, CliResult, client::Client};
+
+/// Time for the system to release the lock of a killed process.
+const UNLOCK_TIME: Duration = Duration::from_secs(3);
+
+/// Folder of the demo, reserved for this process.
+#[derive(Debug)]
+pub(super) struct DemoFolder {
+    pub(super) path: PathBuf,
+    _lock: Lock,
+}
+
+impl DemoFolder {
+    /// Creates and locks the folder; returns `None` if another process holds it.
+    pub(super) fn claim() -> CliResult<Option<Self>> {
+        let path = path();
+        let unusable = |error: io::Error| {
+            let path = path.display();
+            CliError::Failed(format!("cannot use {path}: {error}; set TMPDIR to another folder"))
+        };
+        if fs::symlink_metadata(&path).is_err() {
+            folder::create_private(&path).map_err(unusable)?;
+        }
+        folder::check_private(&path).map_err(unusable)?;
+
+        match Lock::take(&path) {
+            // The last holder may have deleted the file that this process has locked.
+            Ok(lock) => Ok(Holder::find(&path).map(|_| Self { path, _lock: lock })),
+            Err(LockFailure::Held(_)) => Ok(None),
+            Err(LockFailure::Io(error)) => Err(unusable(error)),
+        }
+    }
+
+    /// Deletes the folders of the nodes, each once its node has ended.
+    pub(super) async fn clear(&self) -> CliResult<()> {
+        let attempt = || async { remove_subfolders(&self.path).map_err(cannot("delete the demo")) };
+        retry(PATIENCE, attempt).await
+    }
+
+    pub(super) async fn remove(self) -> CliResult<()> {
+        self.clear().await?;
+        folder::remove(&self.path).map_err(cannot("delete the demo"))
+    }
+}
+
+fn remove_subfolders(parent: &Path) -> io::Result<()> {
+    for entry in fs::read_dir(parent)? {
+        let entry = entry?;
+        if !entry.file_type()?.is_dir() {
+            continue;
+        }
+        if let Some(holder) = Holder::find(&entry.path()) {
+            return Err(io::Error::other(format!("{holder} still runs")));
+        }
+        folder::remove(&entry.path())?;
+    }
+    Ok(())
+}
+
+pub(super) fn path() -> PathBuf {
+    let user = folder::own_user().map(|user| format!("-{user}")).unwrap_or_default();
+    let path = env::temp_dir().join(format!("covey-demo{user}"));
+    path::absolute(&path).unwrap_or(path)
+}
+
+/// Returns a client of the running demo.
+pub(super) fn client() -> CliResult<Client> {
+    let path = path();
+    let client = folder::check_private(&path).ok().and_then(|()| Client::find(&path).ok());
+    client.ok_or(CliError::NoDemo)
+}
+
+/// Returns the port of the running demo.
+pub(super) fn port() -> CliResult<u16> {
+    drop(client()?);
+    port_in(&path()).ok_or(CliError::NoDemo)
+}
+
+/// Returns the port in the endpoint file of `folder`.
+pub(super) fn port_in(folder: &Path) -> Option<u16> {
+    Endpoint::find(folder).ok()??.url.rsplit(':').next()?.parse().ok()
+}
+
+/// Deletes the folder after the demo was killed, unless a new demo has taken it over.
+pub(super) async fn clean_up_after_parent() -> CliResult<()> {
+    process::parent_ended().await;
+
+    let claim = || async { DemoFolder::claim()?.ok_or(CliError::Exit(0)) };
+    retry(UNLOCK_TIME, claim).await?.remove().await
+}

@@ -1,0 +1,182 @@
+//! Guest book of the demo, and its client. It is an ordinary web service that appends to a file.
+
+use std::{
+    env,
+    fs::{self, OpenOptions},
+    io::{self, Write as _},
+    path::PathBuf,
+};
+
+use axum::{
+    Json, Router,
+    body::Body,
+    extract::State,
+    response::{Html, Redirect},
+    routing::get,
+};
+use covey_host::HostConfig;
+use covey_os::task::TaskSet;
+use covey_types::agent::DataFolder;
+use http_body_util::BodyExt as _;
+use hyper::{Method, Request, StatusCode, header::HOST};
+use percent_encoding::percent_decode_str;
+use serde::{Deserialize, Serialize};
+use tokio::net::TcpListener;
+
+use super::{cannot, http};
+use crate::{CliError, CliResult};
+
+/// Name of the agent.
+pub(super) const NAME: &str = "guestbook";
+/// Maximum length of an entry in characters: a line or two.
+const MAX_ENTRY_LEN: usize = 140;
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Book {
+    /// Computer that has answered.
+    pub(super) computer: String,
+    /// Entries, the newest first.
+    pub(super) entries: Vec<Entry>,
+    /// Size of the file. It only grows, so a snapshot of this size has all entries.
+    pub(super) size_bytes: u64,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Entry {
+    pub(super) text: String,
+    /// Computer that took the entry.
+    pub(super) computer: String,
+}
+
+/// File with one entry on each line, as JSON.
+#[derive(Clone, Debug)]
+struct BookFile {
+    path: PathBuf,
+    computer: String,
+}
+
+type HttpResult<T> = Result<T, (StatusCode, String)>;
+
+impl BookFile {
+    fn read(&self) -> HttpResult<Book> {
+        let text = fs::read_to_string(&self.path).map_err(|error| disk_error(&error))?;
+        Ok(Book {
+            computer: self.computer.clone(),
+            entries: text.lines().rev().filter_map(|it| serde_json::from_str(it).ok()).collect(),
+            size_bytes: text.len() as u64,
+        })
+    }
+
+    fn sign(&self, text: &str) -> HttpResult<()> {
+        let text = text.trim();
+        if !(1..=MAX_ENTRY_LEN).contains(&text.chars().count()) {
+            let rule = format!("An entry has 1 to {MAX_ENTRY_LEN} characters.");
+            return Err((StatusCode::BAD_REQUEST, rule));
+        }
+
+        let entry = Entry { text: text.to_owned(), computer: self.computer.clone() };
+        self.append(&format!("{}\n", serde_json::json!(entry))).map_err(|error| disk_error(&error))
+    }
+
+    fn append(&self, text: &str) -> io::Result<()> {
+        OpenOptions::new().create(true).append(true).open(&self.path)?.write_all(text.as_bytes())
+    }
+}
+
+fn disk_error(error: &io::Error) -> (StatusCode, String) {
+    (StatusCode::INTERNAL_SERVER_ERROR, format!("The guest book cannot use its file: {error}"))
+}
+
+/// Serves the guest book, as an agent of a computer of the demo.
+pub(super) async fn serve() -> CliResult<()> {
+    let variable =
+        |name: &str| env::var(name).map_err(|error| CliError::Usage(format!("{name}: {error}")));
+    // The data folder of each node has the name of its computer.
+    let home = PathBuf::from(variable(HostConfig::HOME_VARIABLE)?);
+    let file = BookFile {
+        path: PathBuf::from(variable(DataFolder::VARIABLE)?).join("entries.jsonl"),
+        computer: home.file_name().unwrap_or_default().to_string_lossy().into_owned(),
+    };
+    file.append("").map_err(cannot("create the guest book"))?;
+
+    let show_page = |file: State<BookFile>| async move { file.read().map(|it| Html(page(&it))) };
+    let sign_page = |file: State<BookFile>, form: String| async move {
+        file.sign(&form_text(&form)).map(|()| Redirect::to("/"))
+    };
+    let list = |file: State<BookFile>| async move { file.read().map(Json) };
+    let add = |file: State<BookFile>, text: String| async move {
+        file.sign(&text).and_then(|()| file.read()).map(Json)
+    };
+    let routes = Router::new()
+        .route("/", get(show_page).post(sign_page))
+        .route("/entries", get(list).post(add))
+        .with_state(file);
+
+    let address = format!("127.0.0.1:{}", variable("PORT")?);
+    let listener = TcpListener::bind(address).await.map_err(cannot("listen"))?;
+    axum::serve(listener, routes).await.map_err(cannot("serve the guest book"))
+}
+
+/// Returns the field `text` of a submitted form.
+fn form_text(form: &str) -> String {
+    let value = form.split('&').find_map(|field| field.strip_prefix("text=")).unwrap_or_default();
+    percent_decode_str(&value.replace('+', " ")).decode_utf8_lossy().into_owned()
+}
+
+fn page(book: &Book) -> String {
+    let escape = |text: &str| text.replace('&', "&amp;").replace('<', "&lt;");
+    let item = |Entry { text, computer }: &Entry| {
+        format!("<li><q>{}</q><small>signed on {}</small></li>", escape(text), escape(computer))
+    };
+    include_str!("guestbook.html")
+        .replace("{max}", &MAX_ENTRY_LEN.to_string())
+        .replace("{computer}", &escape(&book.computer))
+        .replace("{entries}", &book.entries.iter().map(item).collect::<String>())
+}
+
+/// Reads the guest book through the gateway at `port`.
+pub(super) async fn read(port: u16) -> CliResult<Book> {
+    request(port, Method::GET, "").await
+}
+
+/// Adds an entry through the gateway at `port`.
+pub(super) async fn sign(port: u16, text: &str) -> CliResult<Book> {
+    request(port, Method::POST, text).await
+}
+
+async fn request(port: u16, method: Method, text: &str) -> CliResult<Book> {
+    let request = Request::builder()
+        .method(method)
+        .uri("/entries")
+        .header(HOST, format!("{NAME}.localhost:{port}"))
+        .body(Body::from(text.to_owned()))
+        .map_err(CliError::malformed)?;
+    let connections = TaskSet::default();
+    let response = http::send(port, request, &connections).await;
+    let (head, body) = response.map_err(cannot("reach the guest book"))?.into_parts();
+
+    let body = body.collect().await.map_err(|_lost| CliError::Lost)?.to_bytes();
+    if !head.status.is_success() {
+        return Err(CliError::Failed(String::from_utf8_lossy(&body).trim().to_owned()));
+    }
+    serde_json::from_slice(&body).map_err(CliError::malformed)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn entry_of_a_form_is_shown_as_text_and_an_empty_or_long_one_is_refused() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = BookFile { path: folder.path().join("entries"), computer: "attic".to_owned() };
+
+        file.sign(&form_text("text=%3Cb%3EZo%C3%AB+%26+%7Bmax%7D%2B")).unwrap();
+        file.sign(" ").unwrap_err();
+        file.sign(&"a".repeat(MAX_ENTRY_LEN + 1)).unwrap_err();
+
+        let book = file.read().unwrap();
+        assert_eq!(book.entries.len(), 1);
+        assert!(page(&book).contains("<q>&lt;b>Zoë &amp; {max}+</q>"));
+    }
+}

@@ -1,0 +1,35 @@
+//! HTTP requests to the nodes of the demo.
+
+use std::{io, net::Ipv4Addr};
+
+use axum::{body::Body, extract::Request, response::Response};
+use covey_os::task::TaskSet;
+use hyper::{StatusCode, client::conn::http1, upgrade};
+use hyper_util::rt::TokioIo;
+use tokio::{io::copy_bidirectional, net::TcpStream};
+
+/// Sends `request` unchanged to a port on loopback. If the response begins a WebSocket, connects it
+/// to the client of the request. The connection lasts at most as long as `connections`.
+pub(super) async fn send(
+    port: u16,
+    mut request: Request,
+    connections: &TaskSet,
+) -> io::Result<Response> {
+    let stream = TcpStream::connect((Ipv4Addr::LOCALHOST, port)).await?;
+    stream.set_nodelay(true)?;
+    let (mut sender, connection) =
+        http1::handshake(TokioIo::new(stream)).await.map_err(io::Error::other)?;
+    // If the connection fails, the request fails too.
+    connections.spawn(async move { drop(connection.with_upgrades().await) });
+
+    let client = upgrade::on(&mut request);
+    let mut response = sender.send_request(request).await.map_err(io::Error::other)?;
+    if response.status() == StatusCode::SWITCHING_PROTOCOLS {
+        let node = upgrade::on(&mut response);
+        connections.spawn(async move {
+            let Ok((client, node)) = tokio::try_join!(client, node) else { return };
+            drop(copy_bidirectional(&mut TokioIo::new(client), &mut TokioIo::new(node)).await);
+        });
+    }
+    Ok(response.map(Body::new))
+}

@@ -1,0 +1,114 @@
+//! Start and end of the demo.
+
+use std::{env, future::pending, net::Ipv4Addr, sync::Arc, time::Duration};
+
+use axum::serve::Listener as _;
+use covey_node::{
+    control::{Token, endpoint::Endpoint},
+    endpoints::http::LoopbackListener,
+};
+use covey_os::{entropy, task::Task};
+use serde_json::Value;
+use tokio::time::{sleep, timeout};
+
+use super::{
+    cannot,
+    cluster::Cluster,
+    folder::{self, DemoFolder},
+    process::{self, PATIENCE, retry},
+    proxy::{Phase, Proxy},
+    terminal, tour,
+    view::{DemoView, Step},
+};
+use crate::{CliError, CliResult, client::MAX_TIMEOUT, node::termination_signal, out::Out};
+
+/// Time without a request after which a demo without a terminal ends. An open panel sends requests.
+const IDLE_TIMEOUT: Duration = Duration::from_mins(15);
+/// Time for another demo to open its port, or to delete its folder.
+const CLAIM_TIMEOUT: Duration = Duration::from_secs(10);
+/// Time for the last responses, such as that to `demo.end`.
+const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Runs a demo until its end, or shows the one that is running.
+pub(super) async fn run(out: &Out, is_attached: bool) -> CliResult<()> {
+    let claim_or_show = || async {
+        let folder = DemoFolder::claim()?;
+        if folder.is_none() {
+            show_running(out).await?;
+        }
+        Ok(folder)
+    };
+    let Some(folder) = retry(CLAIM_TIMEOUT, claim_or_show).await? else { return Ok(()) };
+
+    // The child deletes the folder after a kill or a hangup, and after each early return below.
+    let program = env::current_exe().map_err(cannot("find the program covey"))?;
+    let mut cleanup = process::command(&program, "cleanup").spawn().map_err(cannot("start"))?;
+    folder.clear().await?;
+
+    let listener =
+        LoopbackListener::bind((Ipv4Addr::LOCALHOST, 0).into()).map_err(cannot("listen"))?;
+    let address = listener.local_addr().map_err(cannot("listen"))?;
+    let token = Token::new(entropy::bytes().map_err(|error| CliError::Failed(error.to_string()))?);
+    let endpoint = Endpoint::new(address, token);
+    let _file = endpoint.clone().write_to(&folder.path).map_err(cannot("write the address"))?;
+    let proxy = Arc::new(Proxy::new(Cluster::new(program, &folder.path), token, address.port()));
+    let server = Task::spawn(Arc::clone(&proxy).serve(listener));
+
+    let result = tokio::select! {
+        result = Box::pin(present(out, &proxy, &endpoint)) => result,
+        _ = termination_signal() => Ok(()),
+        () = proxy.reached(Phase::Ending) => Ok(()),
+        () = process::parent_ended(), if is_attached => Ok(()),
+        () = idle(&proxy), if is_attached => Ok(()),
+    };
+
+    proxy.shut_down().await;
+    folder.remove().await?;
+    drop(cleanup.kill().await);
+    proxy.enter(Phase::Ended);
+    drop(timeout(CLOSE_TIMEOUT, server).await);
+    result.inspect(|()| out.note(terminal::ENDED))
+}
+
+/// Sets the cluster up, and guides the user. Returns when the user leaves the prompt.
+async fn present(out: &Out, proxy: &Proxy, endpoint: &Endpoint) -> CliResult<()> {
+    out.note("starting three computers ...");
+    tour::prepare(&proxy.cluster).await?;
+
+    let tour = async {
+        tour::run(&proxy.cluster, &proxy.steps).await;
+        pending::<()>().await;
+    };
+    let guide = async {
+        let mut steps = proxy.steps.subscribe();
+        let is_ready =
+            |steps: &Vec<Step>| !steps.is_empty() && steps.iter().all(|step| step.action.is_some());
+        // A step that is not ready by then shows the reason.
+        drop(timeout(PATIENCE, steps.wait_for(is_ready)).await);
+        proxy.enter(Phase::Running);
+        terminal::guide(out, &proxy.cluster.program, endpoint, steps).await;
+    };
+    tokio::select! {
+        () = tour => {}
+        () = guide => {}
+    }
+    Ok(())
+}
+
+async fn show_running(out: &Out) -> CliResult<()> {
+    let view = folder::client()?.call("demo.get", &Value::Null, MAX_TIMEOUT).await?;
+    let view: DemoView = serde_json::from_value(view).map_err(CliError::malformed)?;
+    let endpoint = Endpoint::find(&folder::path()).map_err(cannot("read the address"))?;
+
+    out.note("the demo is running already");
+    terminal::introduce(out, &endpoint.ok_or(CliError::NoDemo)?, &view.steps);
+    Ok(())
+}
+
+async fn idle(proxy: &Proxy) {
+    loop {
+        let idle_time = proxy.last_request.lock().elapsed();
+        let Some(rest) = IDLE_TIMEOUT.checked_sub(idle_time) else { return };
+        sleep(rest).await;
+    }
+}

@@ -1,0 +1,59 @@
+//! Child processes of the demo. Each holds a pipe from the demo as its standard input, and ends when
+//! that pipe closes, so none outlives a demo that is killed.
+
+use std::{env, io, path::Path, process::Stdio, thread, time::Duration};
+
+use tokio::{
+    process::Command,
+    sync::oneshot,
+    time::{Instant, sleep},
+};
+
+use crate::CliResult;
+
+/// Time for a process to start or to end, with room for an overloaded Raspberry Pi.
+pub(super) const PATIENCE: Duration = Duration::from_mins(1);
+/// Pause between two attempts; short beside the seconds that the start of the demo takes.
+const RETRY_INTERVAL: Duration = Duration::from_millis(100);
+
+/// Returns the command for `covey demo process ROLE`, without the variables of the user's cluster.
+pub(super) fn command(program: &Path, role: &str) -> Command {
+    let mut command = Command::new(program);
+    command.args(["demo", "process", role]);
+    command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
+    for (name, _) in env::vars_os() {
+        if name.to_string_lossy().starts_with("COVEY_") {
+            command.env_remove(name);
+        }
+    }
+
+    // Ctrl-C reaches the demo alone, which then ends its children in order.
+    #[cfg(unix)]
+    command.process_group(0);
+    #[cfg(windows)]
+    command.creation_flags(covey_node::base::desktop::CREATE_NO_WINDOW);
+    command
+}
+
+/// Waits until standard input closes.
+pub(super) async fn parent_ended() {
+    let (sender, receiver) = oneshot::channel();
+    // A blocking task would keep the runtime from shutting down.
+    thread::spawn(move || sender.send(io::copy(&mut io::stdin(), &mut io::sink())));
+    drop(receiver.await);
+}
+
+/// Repeats `attempt` until it succeeds; returns its last error after `limit`.
+pub(super) async fn retry<T, F>(limit: Duration, attempt: impl Fn() -> F) -> CliResult<T>
+where
+    F: Future<Output = CliResult<T>>,
+{
+    let deadline = Instant::now() + limit;
+    loop {
+        let result = attempt().await;
+        if result.is_ok() || Instant::now() >= deadline {
+            return result;
+        }
+        sleep(RETRY_INTERVAL).await;
+    }
+}

@@ -1,0 +1,94 @@
+//! Tour of the demo: three steps, each derived from the state of the cluster until it is done.
+
+use std::time::Duration;
+
+use tokio::{
+    sync::watch,
+    time::{Instant, sleep},
+};
+
+use super::{
+    auction::{self, Rivals},
+    cluster::Cluster,
+    computer::Computer,
+    failover, primes,
+    view::Step,
+    vote,
+};
+use crate::CliResult;
+
+/// Interval at which each step looks at the cluster: as often as the panel asks.
+const INTERVAL: Duration = Duration::from_secs(1);
+/// Time for which a step keeps its text despite errors: longer than the election of a leader.
+const ERROR_DELAY: Duration = Duration::from_secs(10);
+
+/// Forms the cluster, and starts its agents and jobs.
+pub(super) async fn prepare(cluster: &Cluster) -> CliResult<()> {
+    cluster.form().await?;
+    tokio::try_join!(
+        failover::start_guestbook(cluster),
+        vote::start_advisers(cluster),
+        primes::schedule(cluster)
+    )?;
+    Ok(())
+}
+
+/// Keeps `steps` up to date until all are done.
+pub(super) async fn run(cluster: &Cluster, steps: &watch::Sender<Vec<Step>>) {
+    let titles = [failover::TITLE, vote::TITLE, auction::TITLE];
+    steps.send_replace(titles.map(|title| Step::open(title, "Starting…", None)).to_vec());
+
+    let tour = Tour { cluster, steps };
+    let mut rivals = Rivals::default();
+    tokio::join!(
+        tour.follow(failover::TITLE, 1, async |own| failover::observe(cluster, own).await),
+        tour.follow(vote::TITLE, 2, async |own| vote::advance(cluster, own).await),
+        tour.follow(auction::TITLE, 2, async |own| rivals.advance(cluster, own).await),
+    );
+}
+
+struct Tour<'a> {
+    cluster: &'a Cluster,
+    steps: &'a watch::Sender<Vec<Step>>,
+}
+
+impl Tour<'_> {
+    /// Advances one step until it is done, while at least `min_computers` are on.
+    async fn follow(
+        &self,
+        title: &str,
+        min_computers: usize,
+        mut advance: impl AsyncFnMut(&Computer) -> CliResult<Step>,
+    ) {
+        let blocked = |text: &str| Step::open(title, text, self.cluster.switch_on_action());
+        let mut last_success = Instant::now();
+        loop {
+            let result = match self.cluster.own() {
+                None => Ok(blocked("All computers are off.")),
+                Some(_) if self.cluster.running().len() < min_computers => {
+                    Ok(blocked("This needs a majority: two of the three computers."))
+                }
+                Some(own) => advance(own).await,
+            };
+
+            match result {
+                Ok(step) if step.done => return self.publish(step),
+                Ok(step) => {
+                    last_success = Instant::now();
+                    self.publish(step);
+                }
+                Err(_) if last_success.elapsed() < ERROR_DELAY => {}
+                Err(error) => self.publish(blocked(&format!("Trying again: {error}"))),
+            }
+            sleep(INTERVAL).await;
+        }
+    }
+
+    fn publish(&self, step: Step) {
+        self.steps.send_modify(|steps| {
+            if let Some(slot) = steps.iter_mut().find(|slot| slot.title == step.title) {
+                *slot = step;
+            }
+        });
+    }
+}

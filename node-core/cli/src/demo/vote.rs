@@ -1,0 +1,87 @@
+//! Second step of the tour: a vote that waits for the user.
+
+use covey_core::node::AgentHealth;
+use covey_node::control::{
+    ListAgents, ListQuestions, ListSessions, RunJobs, StartAgent, StartSession,
+};
+use covey_state::sessions::SessionState;
+use serde_json::json;
+
+use super::{
+    cluster::Cluster,
+    computer::Computer,
+    primes,
+    process::{PATIENCE, retry},
+    view::{Action, Step},
+};
+use crate::{CliError, CliResult};
+
+pub(super) const TITLE: &str = "Cast a vote";
+const SUBJECT: &str = "Run three more jobs now?";
+/// Agents that advise by the load of the machine.
+const ADVISERS: [&str; 2] = ["ada", "ben"];
+/// Time for the answer: a day. After that, the demo asks again.
+const ANSWER_TIMEOUT_MS: u64 = 86_400_000;
+
+/// Starts the advisers, and waits until they run.
+pub(super) async fn start_advisers(cluster: &Cluster) -> CliResult<()> {
+    for (name, computer) in ADVISERS.into_iter().zip([&cluster.desk, &cluster.studio]) {
+        let spec = json!({ "name": name, "runtime": { "kind": "builtin", "agent": "delegate" } });
+        let request = json!({ "spec": spec, "pin": computer.id(), "replace": true });
+        retry(PATIENCE, || cluster.desk.call::<StartAgent>(request.clone())).await?;
+    }
+
+    let are_running = || async {
+        if running_advisers(&cluster.desk).await?.len() < ADVISERS.len() {
+            return Err(CliError::TimedOut("the agents of the vote did not start".to_owned()));
+        }
+        Ok(())
+    };
+    retry(PATIENCE, are_running).await
+}
+
+/// Keeps a vote open until the user has answered, and then does what the user has decided.
+pub(super) async fn advance(cluster: &Cluster, own: &Computer) -> CliResult<Step> {
+    let sessions = own.call::<ListSessions>(json!({})).await?;
+    let votes = sessions.into_iter().filter(|session| session.subject == SUBJECT);
+    let Some(vote) = votes.max_by_key(|session| session.id) else { return open(own).await };
+
+    let questions = own.call::<ListQuestions>(json!({})).await?;
+    let question = questions.into_iter().find(|question| question.session == Some(vote.id));
+    if let Some(answer) = question.as_ref().and_then(|question| question.answer.as_ref()) {
+        if answer != "approve" && answer.as_bool() != Some(true) {
+            return Ok(Step::done(
+                TITLE,
+                "You didn't approve, so no extra jobs were started.",
+                None,
+            ));
+        }
+        own.call::<RunJobs>(json!({ "jobs": vec![primes::job(cluster); 3] })).await?;
+        return Ok(Step::done(TITLE, "You approved, so three more jobs were started.", None));
+    }
+    if vote.state != SessionState::Running {
+        return open(own).await;
+    }
+
+    let action = question.map(|question| Action::Vote { session: vote.id, question: question.id });
+    Ok(Step::open(TITLE, format!("“{SUBJECT}” Agents advise, and you decide."), action))
+}
+
+async fn open(own: &Computer) -> CliResult<Step> {
+    let mut participants = running_advisers(own).await?;
+    participants.push("person:anyone".to_owned());
+    let vote = json!({
+        "protocol": "vote",
+        "subject": SUBJECT,
+        "participants": participants,
+        "answer_timeout_ms": ANSWER_TIMEOUT_MS,
+    });
+    own.call::<StartSession>(vote).await?;
+    Ok(Step::open(TITLE, "The vote begins.", None))
+}
+
+async fn running_advisers(observer: &Computer) -> CliResult<Vec<String>> {
+    let mut agents = observer.call::<ListAgents>(json!({})).await?;
+    agents.retain(|it| it.health == AgentHealth::Healthy && ADVISERS.contains(&it.id.as_str()));
+    Ok(agents.iter().map(|agent| agent.id.to_string()).collect())
+}

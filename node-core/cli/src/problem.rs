@@ -1,0 +1,111 @@
+//! Implements `covey problem`.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use covey_core::problems::{ProblemKey, ProblemView};
+use covey_node::control::{
+    AlertRuleRow, AlertTargetOutcome, DismissProblem, GetStatus, ListAlertRules, RestoreProblem,
+    TestAlertTargets,
+};
+
+use super::{
+    CliError, CliResult,
+    args::ProblemVerb,
+    client::Client,
+    node::problem_lines,
+    out::{Out, table},
+    text,
+};
+
+pub(super) async fn run(client: &Client, out: &Out, verb: Option<ProblemVerb>) -> CliResult<()> {
+    match verb {
+        None | Some(ProblemVerb::Ls) => {
+            let problems = client.request(&GetStatus {}).await?.problems;
+            out.result(&problems, || list_text(&problems));
+        }
+        Some(ProblemVerb::Dismiss { words, always }) => {
+            let ProblemKey { rule, subject } = find(client, &words).await?;
+            let request = DismissProblem { rule, subject, always: Some(always) };
+            client.change(out, &request, "problem dismissed").await?;
+        }
+        Some(ProblemVerb::Restore { words }) => {
+            let ProblemKey { rule, subject } = find(client, &words).await?;
+            client.change(out, &RestoreProblem { rule, subject }, "problem restored").await?;
+        }
+        Some(ProblemVerb::Rules) => {
+            client.show(out, &ListAlertRules {}, |rules| rules_text(rules)).await?;
+        }
+        Some(ProblemVerb::Test) => {
+            let outcomes = client.request(&TestAlertTargets {}).await?;
+            out.result(&outcomes, || outcome_table(&outcomes));
+            let failed = outcomes.iter().filter(|outcome| outcome.error.is_some()).count();
+            if failed > 0 {
+                let total = outcomes.len();
+                return Err(CliError::Failed(format!("{failed} of {total} addresses failed")));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// Returns the only open problem whose sentence is, or else contains, `words`.
+async fn find(client: &Client, words: &str) -> CliResult<ProblemKey> {
+    let mut problems = client.request(&GetStatus {}).await?.problems;
+    problems.retain(|problem| problem.text.to_lowercase().contains(&words.to_lowercase()));
+    if problems.iter().any(|problem| problem.text == words) {
+        problems.retain(|problem| problem.text == words);
+    }
+
+    let matches: BTreeMap<ProblemKey, String> =
+        problems.into_iter().filter_map(|problem| Some((problem.key()?, problem.text))).collect();
+    if matches.len() > 1 {
+        let sentences = matches.into_values().collect::<Vec<_>>().join("\n  ");
+        return Err(CliError::Failed(format!(
+            "several problems match; use more words:\n  {sentences}"
+        )));
+    }
+
+    matches.into_keys().next().ok_or_else(|| {
+        CliError::Failed(format!(
+            "no open problem mentions {words:?}; `covey problem ls` lists them"
+        ))
+    })
+}
+
+fn list_text(problems: &[ProblemView]) -> String {
+    if problems.is_empty() {
+        return "No problems.".to_owned();
+    }
+    problems.iter().flat_map(problem_lines).collect::<Vec<_>>().join("\n")
+}
+
+fn outcome_table(outcomes: &[AlertTargetOutcome]) -> String {
+    if outcomes.is_empty() {
+        return "No addresses; set them with `covey setting set alerts.notify=...`.".to_owned();
+    }
+    let row = |outcome: &AlertTargetOutcome| {
+        let result = outcome.error.clone().unwrap_or_else(|| "delivered".to_owned());
+        vec![outcome.target.clone(), result]
+    };
+    table(&["ADDRESS", "OUTCOME"], &outcomes.iter().map(row).collect::<Vec<_>>())
+}
+
+fn rules_text(rules: &[AlertRuleRow]) -> String {
+    let span = |ms: u64| text::span(Duration::from_millis(ms));
+    let row = |rule: &AlertRuleRow| {
+        let threshold =
+            |value: Option<f32>| value.map_or_else(|| "-".to_owned(), |value| value.to_string());
+        let enabled = if rule.enabled { "yes" } else { "no" };
+        vec![
+            rule.rule.name().to_owned(),
+            enabled.to_owned(),
+            threshold(rule.raise),
+            span(rule.raise_after_ms),
+            threshold(rule.clear),
+            span(rule.clear_after_ms),
+            rule.definition.clone().or_else(|| rule.setting.clone()).unwrap_or_default(),
+        ]
+    };
+    let rows: Vec<_> = rules.iter().map(row).collect();
+    table(&["RULE", "ENABLED", ">RAISES AT", "FOR", ">CLEARS BELOW", "FOR", "SETTING"], &rows)
+}

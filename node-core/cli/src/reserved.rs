@@ -1,0 +1,45 @@
+//! Reservations in words, for every command that names a holder.
+
+use covey_node::control::{ListReservations, format_local_time};
+use covey_state::economics::reservation::{
+    ReservationPhase, ReservationTarget, ReservationTerms, ReservationView,
+};
+
+use crate::{client::Client, text::NodeNameTable};
+
+/// Returns the present and future reservations; none if the node has no cluster state to read.
+pub(crate) async fn current(client: &Client) -> Vec<ReservationView> {
+    let views = client.request(&ListReservations { stale: true }).await.unwrap_or_default();
+    views.into_iter().filter(|view| view.phase.is_current()).collect()
+}
+
+/// Returns the line of `covey status` about a reservation.
+pub(crate) fn status_line(view: &ReservationView, names: &NodeNameTable) -> String {
+    let target = target_name(&view.terms.target, names);
+    let mut parts = vec![format!("reserved  {target} {}", holder_text(view, names))];
+    parts.extend(view.contests.iter().map(|auction| format!("contested in auction {auction}")));
+    parts.join(", ")
+}
+
+/// Returns the holder and the time of a reservation: `for attic until 18:00`.
+pub(crate) fn holder_text(view: &ReservationView, names: &NodeNameTable) -> String {
+    format!("for {} {}", names.of(view.holder), time_text(view))
+}
+
+pub(crate) fn span_text(terms: &ReservationTerms) -> String {
+    format!("from {} to {}", format_local_time(terms.start), format_local_time(terms.end))
+}
+
+pub(crate) fn time_text(view: &ReservationView) -> String {
+    if view.phase == ReservationPhase::Active {
+        return format!("until {}", format_local_time(view.terms.end));
+    }
+    span_text(&view.terms)
+}
+
+pub(crate) fn target_name(target: &ReservationTarget, names: &NodeNameTable) -> String {
+    match target {
+        ReservationTarget::Computer(node) => names.of(*node),
+        ReservationTarget::Model(model) => format!("model {model}"),
+    }
+}

@@ -1,0 +1,106 @@
+//! Summary of everything that a node measured in a time span.
+
+use std::collections::BTreeMap;
+
+use covey_types::{Name, NodeId, alert::Subject};
+use serde::{Deserialize, Serialize};
+
+use super::{Histogram, Metric, MetricKind, Point, narrow};
+
+/// Thing that a node measures.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum MetricSource {
+    /// The node and its machine.
+    Node,
+    /// Agent or replica.
+    Agent(Name),
+    /// Jobs of one name, with the metrics of agents.
+    Job(Name),
+    /// Processes of one name that belong to no agent or job, with the metrics of agents.
+    Program(String),
+    /// Disk besides that of the data folder, by its mount point.
+    Disk(String),
+}
+
+/// Metrics of one node in a time span.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct MetricRecord {
+    /// Start of the span, in seconds since the Unix epoch.
+    pub at: u64,
+    /// Logical CPUs of the machine.
+    pub cpus: u16,
+    pub sources: BTreeMap<MetricSource, SourceSummary>,
+}
+
+/// Metrics of one source in a time span.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct SourceSummary {
+    pub points: BTreeMap<Metric, Point>,
+    /// Response times in nanoseconds.
+    pub latency: Histogram,
+}
+
+impl MetricSource {
+    /// Returns the subject of alerts about this source of `node`; `None` if it has no alerts.
+    #[must_use]
+    pub fn subject(&self, node: NodeId) -> Option<Subject> {
+        match self {
+            Self::Node => Some(Subject::Node(node)),
+            Self::Agent(name) => Some(Subject::Agent(name.clone())),
+            Self::Job(_) | Self::Program(_) | Self::Disk(_) => None,
+        }
+    }
+}
+
+impl MetricRecord {
+    /// Creates an empty record of a span that starts at the second `at`.
+    #[must_use]
+    pub fn new(at: u64) -> Self {
+        Self { at, ..Self::default() }
+    }
+
+    /// Adds the record of a part of this span.
+    pub fn add(&mut self, part: &Self) {
+        self.cpus = self.cpus.max(part.cpus);
+        let after_s = part.at.saturating_sub(self.at);
+        for (source, summary) in &part.sources {
+            self.sources.entry(source.clone()).or_default().add(summary, after_s);
+        }
+    }
+
+    /// Returns the point of a metric of a source, if measured.
+    #[must_use]
+    pub fn point(&self, source: &MetricSource, metric: Metric) -> Option<Point> {
+        self.sources.get(source)?.point(metric)
+    }
+}
+
+impl SourceSummary {
+    /// Adds the summary of a part that starts `after_s` seconds into this span.
+    pub fn add(&mut self, part: &Self, after_s: u64) {
+        for (metric, point) in &part.points {
+            let point = point.after(after_s);
+            self.points.entry(*metric).and_modify(|sum| *sum = sum.merge(point)).or_insert(point);
+        }
+        self.latency.merge(&part.latency);
+    }
+
+    /// Returns the point of a metric, if measured. A percentile is a single value in milliseconds,
+    /// computed from all response times of the span.
+    #[must_use]
+    #[expect(clippy::cast_precision_loss, reason = "73 minutes in nanoseconds fit 52 bits")]
+    pub fn point(&self, metric: Metric) -> Option<Point> {
+        match metric.kind() {
+            MetricKind::Value => self.points.get(&metric).copied(),
+            MetricKind::Quantile(parts) => {
+                self.latency.quantile(parts).map(|ns| Point::of(narrow(ns as f64 / 1e6)))
+            }
+        }
+    }
+
+    /// Returns `true` if nothing was measured.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.points.is_empty() && self.latency.is_empty()
+    }
+}

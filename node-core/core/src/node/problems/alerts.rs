@@ -1,0 +1,308 @@
+//! Alerts: the shared record of lasting problems, and of their ends.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use covey_types::{
+    alert::{AlertRule, Subject},
+    certificate::Role,
+    event::{EventKind, Excerpt},
+    ids::NodeId,
+    time::Now,
+};
+
+use super::data::name_of;
+use crate::{
+    monitor::AlertThresholds,
+    node::{Node, NodeView},
+    problems::{ProblemKey, ProblemKind, ProblemView, ProblemWatch, Remedy, alerts},
+    records::{Alert, AlertState, Breach, SharedKey, SharedValue},
+    supervision::placement,
+};
+
+/// Longest wait for the outcome of a failover, so that one message can state it. An agent with data
+/// moves after 30 s by default.
+const FAILOVER_TIME: Duration = Duration::from_secs(50);
+/// Time in which a started node finds its faults again; its slowest checks run once a minute.
+pub(super) const DETECTION_TIME: Duration = Duration::from_secs(90);
+/// Maximum length of a sentence in an alert, in characters; two fit into a message of ntfy.
+const MAX_TEXT_CHARS: usize = 500;
+
+impl Node {
+    /// Handles the measurements of a second, and reconciles the alerts with the list of problems.
+    pub(in crate::node) fn on_measured(&mut self, now: Now, breaches: Vec<Breach>) {
+        self.breaches = breaches;
+        if !self.can_judge() {
+            self.problem_watch = ProblemWatch::default();
+            self.deliveries.retain(&[]);
+            return;
+        }
+        if !self.problem_watch.is_due(now.at) {
+            return;
+        }
+
+        let is_steward = self.is_alert_steward();
+        self.deliveries.retain(if is_steward {
+            self.settings.alert_targets.as_slice()
+        } else {
+            &[]
+        });
+
+        let problems = self.detected_problems(&self.nodes());
+        let open = open_by_key(&problems);
+        let absent: BTreeMap<ProblemKey, Alert> = alerts(&self.gossip)
+            .filter(|(key, alert)| alert.is_active() && !open.contains_key(key))
+            .filter(|(_, alert)| self.owns(alert))
+            .map(|(key, alert)| (key, alert.clone()))
+            .collect();
+        let mut endings: BTreeMap<&ProblemKey, String> =
+            absent.keys().filter_map(|key| Some((key, self.ending(key, &problems)?))).collect();
+
+        // The delay of a consequence starts when its cause is gone.
+        let causes = open.iter().filter(|(_, problem)| !self.is_consequence(problem));
+        let causes: Vec<&ProblemKey> = causes.map(|(key, _)| key).collect();
+        self.problem_watch.observe(now, is_steward, causes.into_iter(), endings.keys().copied());
+
+        for (key, problem) in &open {
+            self.on_open_problem(key, problem, &problems);
+        }
+        for (key, alert) in &absent {
+            self.on_absent_problem(key, alert, endings.remove(key));
+        }
+        self.delete_spent_dismissals(&problems);
+    }
+
+    /// Returns `false` while this node would blame the members for its own absence.
+    pub(super) fn can_judge(&self) -> bool {
+        let is_alone = self.present() == 1 && self.members().count() > 1;
+        let is_outside = || {
+            self.is_away()
+                || self.membership.has_lost_witness(self.now)
+                || self.is_portable() && self.local_view().is_isolated()
+        };
+        self.supervision.is_settled() && !(is_alone && is_outside())
+    }
+
+    /// Returns `true` if this node is the steward of alerts and notifications. Operators come first,
+    /// because they can read the credentials, and among them the computers that stay at home.
+    pub(super) fn is_alert_steward(&self) -> bool {
+        let candidates = || {
+            let members = self.roster.iter();
+            members
+                .filter(|(node, role)| *role >= Role::Worker && self.membership.is_present(*node))
+        };
+        let rank = |(node, role): (NodeId, Role)| {
+            (role >= Role::Operator, !self.local_view().is_portable(node))
+        };
+
+        let best_rank = candidates().map(rank).max();
+        let best = candidates().filter(|member| Some(rank(*member)) == best_rank);
+        placement::steward("alerts", best.map(|(node, _)| node)) == Some(self.me)
+    }
+
+    /// Adds the lasting problems that only other members see.
+    pub(super) fn add_reported_problems(
+        &self,
+        problems: &mut Vec<ProblemView>,
+        nodes: &[NodeView],
+    ) {
+        for (key, alert) in alerts(&self.gossip) {
+            let Some(reporter) = alert.reporter.filter(|node| *node != self.me) else { continue };
+            // A member that is present is no longer cut off.
+            if !self.is_upheld(alert) || alert.kind == ProblemKind::CutOff {
+                continue;
+            }
+            let is_listed = |it: &ProblemView| !it.is_notice() && it.key().as_ref() == Some(&key);
+            if problems.iter().any(is_listed) {
+                continue;
+            }
+
+            let mut problem = ProblemView::new(alert.kind, key.subject.clone(), &alert.text)
+                .detail(&alert.detail)
+                .remedy(remote_remedy(alert.kind, &key.subject, reporter, nodes));
+            problem.rule = Some(key.rule);
+            problem.severity = alert.severity;
+            problem.since = alert.since;
+
+            let is_summary = |it: &&mut ProblemView| {
+                it.rule.is_none() && it.subject == key.subject && is_disk_fault(alert.kind)
+            };
+            match problems.iter_mut().find(is_summary) {
+                Some(summary) => *summary = ProblemView { kind: summary.kind, ..problem },
+                None => problems.push(problem),
+            }
+        }
+    }
+
+    /// Starts the next episode of a problem, and returns its number.
+    pub(super) fn raise_alert(&mut self, key: &ProblemKey, problem: &ProblemView) -> u64 {
+        let episode = key.alert(&self.gossip).map_or(1, |last| last.episode.wrapping_add(1));
+        let alert = self.alert_for(key, problem, episode);
+
+        self.out.event(EventKind::ProblemOpened {
+            rule: key.rule,
+            subject: key.subject.clone(),
+            severity: key.rule.severity(),
+            text: Excerpt::new(&alert.text),
+            episode,
+        });
+        self.write_alert(key, alert);
+        episode
+    }
+
+    fn on_open_problem(&mut self, key: &ProblemKey, problem: &ProblemView, all: &[ProblemView]) {
+        let may_write =
+            self.roster.role(self.me) >= Some(Role::Worker) || key.subject.node() == Some(self.me);
+        let is_in_charge = may_write && (self.is_alert_steward() || self.is_local(key, problem));
+        let Some(stored) = key.active_alert(&self.gossip) else {
+            let has_lasted = |delay| self.problem_watch.is_open_for(key, delay, self.now.at);
+            if is_in_charge && self.alert_delay(key, problem, all).is_some_and(has_lasted) {
+                self.raise_alert(key, problem);
+            }
+            return;
+        };
+
+        // The next update can fail before the alert of the last one has ended.
+        let is_next_failure =
+            problem.kind == ProblemKind::UpdateFailed && problem.since > stored.since;
+        if is_in_charge && is_next_failure && !self.is_dismissed(problem) {
+            self.raise_alert(key, problem);
+            return;
+        }
+
+        let is_own_report = stored.reporter == Some(self.me);
+        if is_own_report || is_in_charge && !self.is_upheld(stored) {
+            let alert =
+                Alert { raised: stored.raised, ..self.alert_for(key, problem, stored.episode) };
+            self.write_alert(key, alert);
+        }
+    }
+
+    fn on_absent_problem(&mut self, key: &ProblemKey, alert: &Alert, ending: Option<String>) {
+        let Some(text) = ending.filter(|_| self.is_end_certain(key, alert)) else {
+            return self.write_alert(key, Alert { state: AlertState::Pending, ..alert.clone() });
+        };
+
+        self.out.event(EventKind::ProblemEnded {
+            rule: key.rule,
+            subject: key.subject.clone(),
+            text: Excerpt::new(&text),
+            episode: alert.episode,
+        });
+        let state = AlertState::Ended { at: self.now.wall, text };
+        self.write_alert(key, Alert { state, ..alert.clone() });
+    }
+
+    /// Returns the time for which a problem has to last; `None` if its rule is switched off.
+    fn alert_delay(
+        &self,
+        key: &ProblemKey,
+        problem: &ProblemView,
+        all: &[ProblemView],
+    ) -> Option<Duration> {
+        if key.rule == AlertRule::NodeLost {
+            let delay = self.settings.alert_node_lost;
+            let is_failing_over = self.is_failing_over(key.subject.node()?, all);
+            return Some(if is_failing_over { delay.max(FAILOVER_TIME) } else { delay });
+        }
+        if key.rule == AlertRule::Restarts {
+            return (self.settings.alert_restarts > 0).then_some(self.settings.alert_after);
+        }
+
+        // A breach has lasted already, and an auction may close within the delay.
+        let is_due =
+            matches!(problem.kind, ProblemKind::Threshold | ProblemKind::ReservationContested);
+        Some(if is_due { Duration::ZERO } else { self.settings.alert_after })
+    }
+
+    fn is_end_certain(&self, key: &ProblemKey, alert: &Alert) -> bool {
+        if key.rule == AlertRule::NodeLost {
+            return true;
+        }
+
+        let thresholds = AlertThresholds::of(key.rule, &self.settings);
+        let detection_time =
+            DETECTION_TIME + thresholds.map_or(Duration::ZERO, |it| it.raise_after);
+        // The end of a breach has lasted already.
+        let has_lasted = alert.kind == ProblemKind::Threshold && !key.rule.is_agent_outage()
+            || self.problem_watch.is_ended_for(key, self.settings.alert_clear_after, self.now.at);
+        has_lasted && self.problem_watch.would_see(key, detection_time, self.now.at)
+    }
+
+    /// Returns `true` if this node decides about the end of an alert.
+    fn owns(&self, alert: &Alert) -> bool {
+        match alert.reporter.filter(|node| self.roster.role(*node).is_some()) {
+            Some(reporter) => reporter == self.me,
+            None => self.is_alert_steward(),
+        }
+    }
+
+    /// Returns `true` if a present member states that the problem of an alert is open.
+    fn is_upheld(&self, alert: &Alert) -> bool {
+        alert.state == AlertState::Open
+            && alert.reporter.is_none_or(|node| self.membership.is_present(node))
+    }
+
+    /// Returns `true` if other nodes cannot derive a problem.
+    fn is_local(&self, key: &ProblemKey, problem: &ProblemView) -> bool {
+        matches!(problem.kind, ProblemKind::Threshold | ProblemKind::CutOff)
+            || self.local_problems().iter().any(|local| local.key().as_ref() == Some(key))
+    }
+
+    fn alert_for(&self, key: &ProblemKey, problem: &ProblemView, episode: u64) -> Alert {
+        let reporter = self.is_local(key, problem).then_some(self.me);
+        let problem = self.for_other_screens(problem);
+        Alert {
+            episode,
+            raised: self.now.wall,
+            reporter,
+            kind: problem.kind,
+            severity: problem.severity,
+            text: problem.text.chars().take(MAX_TEXT_CHARS).collect(),
+            detail: problem.detail.chars().take(MAX_TEXT_CHARS).collect(),
+            since: problem.since,
+            state: AlertState::Open,
+        }
+    }
+
+    /// Names this node in the problems that it has while no other node is reachable.
+    pub(super) fn for_other_screens(&self, problem: &ProblemView) -> ProblemView {
+        if matches!(problem.kind, ProblemKind::CutOff | ProblemKind::NoQuorum) {
+            return problem.clone().on_computer(&self.profile.name);
+        }
+        problem.clone()
+    }
+
+    fn write_alert(&mut self, key: &ProblemKey, alert: Alert) {
+        if key.alert(&self.gossip) != Some(&alert) {
+            let key = SharedKey::Alert(key.rule, key.subject.clone());
+            self.out.write_shared(key, SharedValue::Alert(Arc::new(alert)));
+        }
+    }
+}
+
+/// Returns the first problem of each key, without notices.
+pub(super) fn open_by_key(problems: &[ProblemView]) -> BTreeMap<ProblemKey, &ProblemView> {
+    let open = problems.iter().rev().filter(|problem| !problem.is_notice());
+    open.filter_map(|problem| Some((problem.key()?, problem))).collect()
+}
+
+/// Returns the remedy for a problem of another node, whose own remedies would act on this one.
+fn remote_remedy(
+    kind: ProblemKind,
+    subject: &Subject,
+    reporter: NodeId,
+    nodes: &[NodeView],
+) -> Remedy {
+    match (kind, subject.agent()) {
+        (ProblemKind::NotificationsFailing, _) => Remedy::check_notifications(),
+        (ProblemKind::Threshold, Some(agent)) => Remedy::view_logs(agent),
+        (ProblemKind::Threshold, None) => Remedy::view_load(),
+        (_, Some(agent)) => Remedy::view_agent(agent),
+        (_, None) => Remedy::view_node(reporter, &name_of(reporter, nodes)),
+    }
+}
+
+/// Returns `true` for the kinds that other members summarize as [`ProblemKind::NodeDisk`].
+fn is_disk_fault(kind: ProblemKind) -> bool {
+    (ProblemKind::DiskFull..=ProblemKind::GroupFilling).contains(&kind)
+}

@@ -1,0 +1,96 @@
+//! Dismissal of problems by users.
+
+use std::sync::Arc;
+
+use covey_types::{
+    certificate::Role,
+    event::{EventKind, Excerpt},
+    ids::NodeId,
+};
+
+use super::alerts::DETECTION_TIME;
+use crate::{
+    node::Node,
+    outbox::CommandError,
+    problems::{ProblemCommand, ProblemKey, ProblemView, dismissals},
+    records::{Dismissal, SharedKey, SharedValue},
+};
+
+impl Node {
+    /// Applies a user's command to the open problems with this key.
+    pub(in crate::node) fn on_problem_command(
+        &mut self,
+        actor: NodeId,
+        key: &ProblemKey,
+        command: ProblemCommand,
+    ) -> Result<(), CommandError> {
+        let mut problems = self.detected_problems(&self.nodes());
+        problems.retain(|problem| problem.key().as_ref() == Some(key));
+        let worst = problems.first().ok_or(CommandError::NoProblem)?;
+
+        let value = match command {
+            ProblemCommand::Restore => SharedValue::Deleted,
+            ProblemCommand::DismissAlways => SharedValue::Dismissal(Arc::new(Dismissal::Always {
+                only_notices: worst.is_notice(),
+            })),
+            ProblemCommand::Dismiss => {
+                // The dismissal ends with the alert, so a new problem gets its alert early.
+                let active = key.active_alert(&self.gossip).map(|alert| alert.episode);
+                let episode = (!worst.is_notice())
+                    .then(|| active.unwrap_or_else(|| self.raise_alert(key, worst)));
+                let fingerprints = problems.iter().map(ProblemView::fingerprint).collect();
+                SharedValue::Dismissal(Arc::new(Dismissal::Once {
+                    by: self.me,
+                    episode,
+                    fingerprints,
+                }))
+            }
+        };
+        self.out.write_shared(SharedKey::Dismissal(key.rule, key.subject.clone()), value);
+
+        let subject = key.subject.clone();
+        let text = Excerpt::new(&self.for_other_screens(worst).text);
+        let event = if command == ProblemCommand::Restore {
+            EventKind::ProblemRestored { subject, text }
+        } else {
+            EventKind::ProblemDismissed { subject, text }
+        };
+        self.out.event_by(actor, event);
+        Ok(())
+    }
+
+    pub(super) fn is_dismissed(&self, problem: &ProblemView) -> bool {
+        let Some(key) = problem.key() else { return false };
+        match key.dismissal(&self.gossip) {
+            None => false,
+            Some(Dismissal::Always { only_notices }) => !only_notices || problem.is_notice(),
+            Some(Dismissal::Once { episode, fingerprints, .. }) => {
+                let active = key.active_alert(&self.gossip).map(|alert| alert.episode);
+                (episode.is_none() || *episode == active)
+                    && fingerprints.contains(&problem.fingerprint())
+            }
+        }
+    }
+
+    /// Deletes this node's dismissals of problems that have ended, so that a notice shows again
+    /// when it recurs.
+    pub(super) fn delete_spent_dismissals(&mut self, problems: &[ProblemView]) {
+        if self.roster.role(self.me) < Some(Role::Operator) {
+            return;
+        }
+
+        for (key, dismissal) in dismissals(&self.gossip) {
+            let is_spent = matches!(dismissal, Dismissal::Once { by, .. } if *by == self.me)
+                && key.active_alert(&self.gossip).is_none()
+                && problems.iter().all(|problem| problem.key().as_ref() != Some(&key))
+                && self.problem_watch.would_see(&key, DETECTION_TIME, self.now.at)
+                && self.ending(&key, problems).is_some();
+            if is_spent {
+                self.out.write_shared(
+                    SharedKey::Dismissal(key.rule, key.subject),
+                    SharedValue::Deleted,
+                );
+            }
+        }
+    }
+}

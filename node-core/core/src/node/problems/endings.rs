@@ -1,0 +1,188 @@
+//! Sentences about the end of a problem. A problem also leaves the list when its computer is lost,
+//! or its agent is stopped, so each sentence needs evidence of its own.
+
+use covey_types::{
+    alert::{AlertRule, Subject},
+    ids::{Name, NodeId},
+};
+
+use super::thresholds::is_symptom;
+use crate::{
+    monitor::AlertThresholds,
+    node::{AgentHealth, Node},
+    problems::{ProblemKey, ProblemKind, ProblemView, rule_title},
+    records::{Breach, PeerState},
+    supervision::name_of,
+};
+
+impl Node {
+    /// Returns the name of a subject for people.
+    #[must_use]
+    pub fn subject_name(&self, subject: &Subject) -> String {
+        match subject {
+            Subject::Node(node) if *node == self.me => self.profile.name.clone(),
+            Subject::Node(node) => {
+                name_of(&self.gossip, *node).map_or_else(|| node.short(), str::to_owned)
+            }
+            Subject::Agent(name) | Subject::Schedule(name) => name.to_string(),
+            Subject::Cluster(_) => self.cluster_name(),
+        }
+    }
+
+    /// Words the end of a problem that is not open; `None` while this node cannot tell.
+    pub(super) fn ending(&self, key: &ProblemKey, problems: &[ProblemView]) -> Option<String> {
+        let name = self.subject_name(&key.subject);
+        let mut related = problems.iter().filter(|problem| problem.subject == key.subject);
+        let text = match &key.subject {
+            Subject::Node(node) => self.node_ending(key.rule, *node, &name)?,
+            Subject::Agent(agent) => self.agent_ending(key, agent)?,
+            Subject::Schedule(_) if related.next().is_some() => return None,
+            // True after a successful run, and after the removal of the schedule.
+            Subject::Schedule(_) => format!("Schedule {name} no longer needs attention"),
+            Subject::Cluster(_) => self.cluster_ending(key.rule)?,
+        };
+
+        let notice = related.find(|problem| problem.rule == Some(key.rule));
+        Some(notice.map_or(text, |notice| format!("Now only a notice: {}", notice.text)))
+    }
+
+    fn node_ending(&self, rule: AlertRule, node: NodeId, name: &str) -> Option<String> {
+        if self.roster.role(node).is_none() {
+            return Some(format!("{name} is no longer in the cluster"));
+        }
+        if rule == AlertRule::Problem(ProblemKind::ReservationContested) {
+            return Some(format!("No auction waits for a bid of {name} any more"));
+        }
+        if node != self.me && self.membership.state(node) != PeerState::Alive {
+            return None;
+        }
+
+        if rule == AlertRule::NodeLost {
+            return Some(format!("{name} is back"));
+        }
+        if rule == AlertRule::Problem(ProblemKind::CutOff) && self.present() > 1 {
+            return Some(format!("{name} is connected again"));
+        }
+        Some(self.plain_ending(rule, name))
+    }
+
+    fn agent_ending(&self, key: &ProblemKey, name: &Name) -> Option<String> {
+        let plain = self.plain_ending(key.rule, name.as_str());
+        let Some(agent) = self.agent(name) else {
+            return Some(if self.spec(name).is_some() {
+                plain
+            } else {
+                format!("{name} was removed")
+            });
+        };
+
+        let is_breached = |it: &Breach| it.rule == key.rule && it.subject == key.subject;
+        let needs_health = key.rule.is_agent_outage() || !matches!(key.rule, AlertRule::Problem(_));
+        match agent.health {
+            AgentHealth::Stopped if needs_health && agent.should_run => {
+                Some(format!("{name} has finished"))
+            }
+            AgentHealth::Stopped if needs_health => Some(format!("{name} was stopped")),
+            AgentHealth::Healthy if key.rule.is_agent_outage() => {
+                Some(format!("{name} is healthy again"))
+            }
+            AgentHealth::Healthy
+                if is_symptom(key.rule) && self.breaches.iter().any(is_breached) =>
+            {
+                None
+            }
+            AgentHealth::Unhealthy if needs_health => None,
+            AgentHealth::Waiting | AgentHealth::Starting => None,
+            AgentHealth::Stopped | AgentHealth::Healthy | AgentHealth::Unhealthy => Some(plain),
+        }
+    }
+
+    fn cluster_ending(&self, rule: AlertRule) -> Option<String> {
+        if matches!(rule, AlertRule::NoQuorum | AlertRule::Problem(ProblemKind::NoLeader)) {
+            let text = "The cluster accepts changes again";
+            return (!self.supervision.voters().is_lost()).then(|| text.to_owned());
+        }
+        if rule == AlertRule::Problem(ProblemKind::NotificationsFailing) {
+            let mut targets = self.settings.alert_targets.as_slice().iter();
+            let is_clear = targets.all(|target| self.deliveries.failure(target).is_none());
+            return is_clear.then(|| "Notifications are no longer held up".to_owned());
+        }
+        Some(self.plain_ending(rule, "the cluster"))
+    }
+
+    /// Words an end of which nothing more is known.
+    fn plain_ending(&self, rule: AlertRule, name: &str) -> String {
+        let is_off = AlertThresholds::of(rule, &self.settings).is_none();
+        let measure = match rule {
+            AlertRule::Problem(kind) => return kind_ending(kind, name),
+            AlertRule::NodeLost => return kind_ending(ProblemKind::NodeDown, name),
+            AlertRule::NoQuorum => return kind_ending(ProblemKind::NoQuorum, name),
+            AlertRule::Restarts => return kind_ending(ProblemKind::AgentFailed, name),
+            _ if is_off => return format!("The rule “{}” is now off for {name}", rule_title(rule)),
+            AlertRule::Own(rule) => return format!("{name} no longer triggers your rule “{rule}”"),
+            AlertRule::Cpu => "CPU load",
+            AlertRule::Memory => "memory use",
+            AlertRule::Disk => "disk use",
+            AlertRule::Errors => "error rate",
+            AlertRule::Mailbox => "message queue",
+            AlertRule::ClockSkew => "clock difference",
+        };
+        format!("The {measure} of {name} is no longer above the limit")
+    }
+}
+
+/// Names the fault that has left the list, without a claim that it was repaired.
+fn kind_ending(kind: ProblemKind, name: &str) -> String {
+    let fault = match kind {
+        ProblemKind::DuplicateIdentity => "a second computer with the same identity",
+        ProblemKind::DiskFull => "a full disk",
+        ProblemKind::DiskReadOnly => "a read-only disk",
+        ProblemKind::DiskFailing | ProblemKind::NodeDisk => "a failing disk",
+        ProblemKind::StoreDamaged => "a damaged database",
+        ProblemKind::GroupDamaged => "damaged cluster data",
+        ProblemKind::GroupUnusable => "unusable cluster data",
+        ProblemKind::GroupFilling => "incomplete cluster data",
+        ProblemKind::NoQuorum | ProblemKind::NoLeader => "blocked changes",
+        ProblemKind::CutOff | ProblemKind::NodeDown => "a lost connection",
+        ProblemKind::ClockAhead => "a wrong clock",
+        ProblemKind::AgentFailed | ProblemKind::AgentRestarting | ProblemKind::AgentUnhealthy => {
+            "failures"
+        }
+        ProblemKind::AgentUnplaced => "the lack of a computer",
+        ProblemKind::ScheduleFailed => "a failed run",
+        ProblemKind::ScheduleHung => "a run that doesn't end",
+        ProblemKind::ScheduleMissed => "a missed run",
+        ProblemKind::Threshold => "a value above its limit",
+        ProblemKind::OneAdmin => "a single admin",
+        ProblemKind::DataWaiting => "data that is out of reach",
+        ProblemKind::SnapshotFailing => "failing snapshots",
+        ProblemKind::DataUnprotected => "data without a second copy",
+        ProblemKind::DataConflict => "two versions of the data",
+        ProblemKind::KilledAtStop => "a forced stop",
+        ProblemKind::UnknownNetwork => "an unknown network",
+        ProblemKind::SnapshotDamaged => "a damaged snapshot",
+        ProblemKind::InternalError => "an internal error",
+        ProblemKind::PortBlocked => "a blocked port",
+        ProblemKind::SecretExposed => "an exposed secret",
+        ProblemKind::AdminClaimed => "an unconfirmed admin",
+        ProblemKind::UpdateFailed => "a failed update",
+        ProblemKind::TlsKeyExposed => "an exposed certificate key",
+        ProblemKind::HttpsFailing => "failing HTTPS",
+        ProblemKind::NoFailover => "the lack of a second computer",
+        ProblemKind::ModelCopyFailed => "a failed copy of a model",
+        ProblemKind::ModelsNotSaved => "unsaved models",
+        ProblemKind::DataUnconfirmed => "unconfirmed data",
+        ProblemKind::OperationFailed => "an unfinished data operation",
+        ProblemKind::NoSnapshots => "data without snapshots",
+        ProblemKind::EngineSilent => "a silent container engine",
+        ProblemKind::AgentDiskFull => "a lack of disk space",
+        ProblemKind::ForeignContainer => "a container that it didn't start",
+        ProblemKind::OriginalsOutdated => "outdated original folders",
+        ProblemKind::OriginalsEdited => "changes in the original folders",
+        ProblemKind::UpdateAvailable => "a newer image",
+        ProblemKind::UpdatesPaused => "paused updates",
+        ProblemKind::ReservationContested => "a contested reservation",
+        ProblemKind::NotificationsFailing => "failing notifications",
+    };
+    format!("Covey no longer reports {fault} for {name}")
+}

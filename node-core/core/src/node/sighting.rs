@@ -1,0 +1,339 @@
+//! Sightings: what this node can tell about each agent at this moment, for its availability.
+
+use std::time::Duration;
+
+use covey_types::{
+    agent::{AgentPhase, AgentSpec, AgentStatus, ExitReason, StackLease},
+    ids::{Epoch, Name, NodeId},
+    limits::{MAX_SETTLE_TIME, OVERDUE_AFTER},
+};
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    membership::Loss,
+    node::{
+        Node,
+        health::{CrashState, crash_state, has_failed_check, service_fault},
+    },
+    records::PeerState,
+    supervision::{
+        DecisionInputs, DesiredState, HoldReason, TRIAL_TIME, Update, desired_state, is_leaving,
+        lease_hold, status_of, summary_of,
+    },
+};
+
+/// Longest time from an exit to a start that is attributed to it. A longer backoff is seen itself.
+const SHORT_BACKOFF: Duration = Duration::from_secs(2);
+
+/// Strength of an observation. Where nodes disagree, the later variant prevails.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Evidence {
+    /// No reachable node runs the agent, but an absent one may.
+    Inferred,
+    /// Another node has reported the state.
+    Reported,
+    /// The observer hosts the agent.
+    Own,
+    /// Corrects the host, which notices a pulled cable or a hanging program late or never.
+    Witnessed,
+}
+
+/// State of an agent. At equal evidence, the later variant prevails.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum ServiceState {
+    /// Stopped by a user, or finished.
+    Stopped,
+    /// Should run, but does not serve.
+    Down(OutageCause),
+    /// Serves on this node.
+    Up(NodeId),
+}
+
+/// Reason why an agent does not serve.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum OutageCause {
+    /// An instance starts or restarts, without a fault.
+    Starting,
+    /// No node may start the agent, for this reason.
+    Waiting(String),
+    /// The agent moves to another node.
+    Move,
+    /// The agent restarts for a new version.
+    Update,
+    /// The host does not answer.
+    Offline(NodeId),
+    /// The host sleeps.
+    Asleep(NodeId),
+    /// The host has left gracefully.
+    ShutDown(NodeId),
+    /// The program has exited or cannot start, as this text describes.
+    Exit(String),
+    /// A part of a running project fails, as this text describes.
+    Fault(String),
+}
+
+/// State of an agent with its evidence; of two observations, the greater prevails.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub struct Observation {
+    pub evidence: Evidence,
+    pub state: ServiceState,
+}
+
+/// Knowledge of this node about an agent.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Sighting {
+    /// The state is known.
+    Known(Observation),
+    /// The agent was ended after health checks that had failed for at least `failed_for`.
+    Unhealthy { observation: Observation, failed_for: Duration },
+    /// The next seconds will tell: the host is silent, or an agent in a crash loop is seconds old.
+    Doubtful {
+        /// Silent host of the only instance.
+        silent_host: Option<NodeId>,
+    },
+    /// This node cannot tell.
+    Unknown,
+}
+
+impl Sighting {
+    fn down(evidence: Evidence, cause: OutageCause) -> Self {
+        Self::Known(Observation { evidence, state: ServiceState::Down(cause) })
+    }
+
+    /// Ranks the replicas of a service, which is as available as its best replica. An outage of all
+    /// replicas is as certain as the least certain one.
+    fn rank(&self) -> u8 {
+        match self {
+            Self::Known(observation) | Self::Unhealthy { observation, .. } => {
+                match (&observation.state, observation.evidence) {
+                    (ServiceState::Stopped, _) => 0,
+                    (ServiceState::Down(_), Evidence::Witnessed) => 1,
+                    (ServiceState::Down(_), _) => 2,
+                    (ServiceState::Up(_), Evidence::Own) => 6,
+                    (ServiceState::Up(_), _) => 5,
+                }
+            }
+            Self::Unknown => 3,
+            Self::Doubtful { .. } => 4,
+        }
+    }
+}
+
+impl Node {
+    /// Returns a sighting of every agent, and one for all replicas of a service. `last_host` returns
+    /// the node on which an agent was last seen up.
+    ///
+    /// The list is empty while this node starts, resumes, leaves, or has lost its network.
+    #[must_use]
+    pub fn sightings(&self, last_host: impl Fn(&Name) -> Option<NodeId>) -> Vec<(Name, Sighting)> {
+        let is_cut_off = self.membership.has_lost_witness(self.now)
+            && self.members().count() > 1
+            && self.alive_members() == 1
+            && !self.is_away();
+        let is_awake = self.membership.state(self.me) == PeerState::Alive && !self.is_resuming();
+        if !self.is_settled() || !is_awake || is_cut_off || is_leaving(self.local_view(), self.me) {
+            return Vec::new();
+        }
+
+        let candidates = self.supervision.candidates(self.local_view());
+        let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
+        let best_sighting = |spec: &AgentSpec| {
+            spec.instances()
+                .filter_map(|name| desired_state(&self.gossip, &name))
+                .map(|desired| self.sighting(&desired, inputs, last_host(&spec.name)))
+                .max_by_key(Sighting::rank)
+        };
+        self.specs().filter_map(|spec| Some((spec.name.clone(), best_sighting(spec)?))).collect()
+    }
+
+    fn alive_members(&self) -> usize {
+        self.members().filter(|(_, _, state)| *state == PeerState::Alive).count()
+    }
+
+    fn sighting(
+        &self,
+        desired: &DesiredState<'_>,
+        inputs: DecisionInputs<'_>,
+        last_host: Option<NodeId>,
+    ) -> Sighting {
+        let known = |evidence, state| Sighting::Known(Observation { evidence, state });
+        let holder = inputs.holder(&desired.name);
+        let is_finished = holder.is_some_and(|(_, status)| status.phase == AgentPhase::Finished);
+        if !desired.intent.run || is_finished {
+            return known(Evidence::Reported, ServiceState::Stopped);
+        }
+        if let Some(node) = self.supervision.spare_host(&desired.name) {
+            return known(Evidence::Witnessed, ServiceState::Up(node));
+        }
+
+        match holder {
+            Some((host, status)) => self.hosted_sighting(desired, host, status, last_host),
+            None if self.is_away() || desired.travels(inputs.view) => Sighting::Unknown,
+            None => self.unhosted_sighting(desired, inputs, last_host),
+        }
+    }
+
+    fn hosted_sighting(
+        &self,
+        desired: &DesiredState<'_>,
+        host: NodeId,
+        status: &AgentStatus,
+        last_host: Option<NodeId>,
+    ) -> Sighting {
+        let is_single = desired.spec.replica_count() == 1;
+        let evidence = if host == self.me { Evidence::Own } else { Evidence::Reported };
+
+        if let Some(mut cause) = self.outage_cause(desired, host, status) {
+            // A takeover may begin in the same step in which the former host is lost.
+            let lost_host = last_host.filter(|node| !self.membership.is_present(*node));
+            if let Some(node) = lost_host.filter(|_| cause == OutageCause::Starting) {
+                cause = self.absence_cause(node);
+            }
+
+            if cause == OutageCause::Starting && self.may_attach(desired, host, status) {
+                return Sighting::Unknown;
+            }
+
+            let has_exited_here = host == self.me && matches!(cause, OutageCause::Exit(_));
+            let observation = Observation { evidence, state: ServiceState::Down(cause) };
+            if is_single && has_exited_here && has_failed_check(status) {
+                let failed_for = failed_check_time(desired.spec, status).unwrap_or_default();
+                return Sighting::Unhealthy { observation, failed_for };
+            }
+            return Sighting::Known(observation);
+        }
+
+        let silence = self.membership.peer(host).map(|peer| peer.silence(self.now.at));
+        if silence.is_some_and(|silence| silence > OVERDUE_AFTER) {
+            return Sighting::Doubtful { silent_host: is_single.then_some(host) };
+        }
+        let is_looping = crash_state(status, self.now.wall) == Some(CrashState::Looping);
+        if is_looping && self.now.wall.since(status.since) < TRIAL_TIME {
+            return Sighting::Doubtful { silent_host: None };
+        }
+        Sighting::Known(Observation { evidence, state: ServiceState::Up(host) })
+    }
+
+    /// Returns the reason why an instance on a present host does not serve; `None` if it does.
+    fn outage_cause(
+        &self,
+        desired: &DesiredState<'_>,
+        host: NodeId,
+        status: &AgentStatus,
+    ) -> Option<OutageCause> {
+        let phase = status.phase;
+        if phase == AgentPhase::Running
+            || phase == AgentPhase::Migrating && desired.spec.may_overlap()
+        {
+            let engine_fault = self
+                .lacks_engine(desired.spec, host)
+                .then_some("the container engine did not answer");
+            let fault = engine_fault.or_else(|| service_fault(status))?;
+            return Some(OutageCause::Fault(fault.to_owned()));
+        }
+
+        let follows_exit = status.crash_epoch != Epoch(0)
+            && status.exit_times.last().is_some_and(|at| status.since.since(*at) < SHORT_BACKOFF);
+        let has_exited =
+            follows_exit || matches!(phase, AgentPhase::BackingOff | AgentPhase::Failed);
+        if let Some(exit) = status.last_exit.as_ref().filter(|_| has_exited) {
+            return Some(OutageCause::Exit(exit.cause()));
+        }
+
+        let update = Update::of(&self.gossip, &desired.spec.name);
+        Some(if is_leaving(self.local_view(), host) {
+            OutageCause::ShutDown(host)
+        } else if matches!(phase, AgentPhase::Migrating | AgentPhase::Arriving) {
+            OutageCause::Move
+        } else if update.is_some_and(|update| update.is_on_trial(&desired.name)) {
+            OutageCause::Update
+        } else {
+            OutageCause::Starting
+        })
+    }
+
+    fn unhosted_sighting(
+        &self,
+        desired: &DesiredState<'_>,
+        inputs: DecisionInputs<'_>,
+        last_host: Option<NodeId>,
+    ) -> Sighting {
+        if self.may_run_detached(desired, last_host) {
+            return Sighting::Unknown;
+        }
+        if let Some(host) = last_host.filter(|host| !self.membership.is_present(*host)) {
+            let is_seen = matches!(self.membership.loss(self.now, host), Some(Loss::Seen { .. }));
+            let has_majority = self.membership.has_kept_majority(host);
+            let evidence =
+                if is_seen || has_majority { Evidence::Witnessed } else { Evidence::Inferred };
+            return Sighting::down(evidence, self.absence_cause(host));
+        }
+        if let Some((_, exit)) = inputs.failure(desired) {
+            return Sighting::down(Evidence::Inferred, OutageCause::Exit(exit.cause()));
+        }
+
+        let reasons = inputs.waiting_reasons(desired, self.supervision.may_place(inputs.view));
+        let cause = match reasons.first() {
+            // The node of a stack has restarted before anybody declared it down.
+            Some(HoldReason::Awaited(node))
+                if desired.spec.outlives_node() && self.membership.is_present(*node) =>
+            {
+                return Sighting::Unknown;
+            }
+            Some(
+                HoldReason::MayReturn { node, .. }
+                | HoldReason::StackLease { node, .. }
+                | HoldReason::DataAway(node)
+                | HoldReason::PinAway(node),
+            ) if !self.membership.is_present(*node) => self.absence_cause(*node),
+            Some(HoldReason::Starts(_) | HoldReason::AnyOf(_) | HoldReason::Steward(_)) | None => {
+                OutageCause::Starting
+            }
+            Some(reason) => OutageCause::Waiting(inputs.sentence(reason)),
+        };
+        Sighting::down(Evidence::Inferred, cause)
+    }
+
+    fn absence_cause(&self, node: NodeId) -> OutageCause {
+        match self.membership.state(node) {
+            PeerState::Sleeping => OutageCause::Asleep(node),
+            PeerState::Left => OutageCause::ShutDown(node),
+            PeerState::Unseen | PeerState::Alive | PeerState::Suspect | PeerState::Down => {
+                OutageCause::Offline(node)
+            }
+        }
+    }
+
+    /// Returns `true` if a stack starts with its node, so that its containers may be running already.
+    fn may_attach(&self, desired: &DesiredState<'_>, host: NodeId, status: &AgentStatus) -> bool {
+        let node_start = summary_of(&self.gossip, host).map(|summary| summary.started);
+        desired.spec.outlives_node()
+            && node_start.is_some_and(|start| status.since.since(start) < MAX_SETTLE_TIME)
+    }
+
+    /// Returns `true` if the containers of a stack may run on a computer that is on, without its node.
+    fn may_run_detached(&self, desired: &DesiredState<'_>, last_host: Option<NodeId>) -> bool {
+        if !desired.spec.outlives_node() {
+            return false;
+        }
+        let is_refusing = |node| self.membership.is_refusing(self.now, node);
+        let Some(host) = last_host else {
+            return self.members().any(|(node, _, _)| is_refusing(node));
+        };
+
+        let status = status_of(&self.gossip, host, &desired.name);
+        let is_announced = self.membership.state(host) == PeerState::Left
+            || status.is_some_and(|status| status.lease == StackLease::Extended);
+        (is_announced || is_refusing(host))
+            && lease_hold(self.local_view(), desired, host).is_some()
+    }
+}
+
+/// Returns the time from the first to the last of the failed health checks that ended an instance.
+fn failed_check_time(spec: &AgentSpec, status: &AgentStatus) -> Option<Duration> {
+    let ExitReason::Unhealthy { port, .. } = &status.last_exit.as_ref()?.reason else {
+        return None;
+    };
+    let check = &spec.ports.iter().find(|it| it.name.as_str() == port.as_str())?.health;
+    Some(Duration::from_millis(check.every_ms).saturating_mul(check.failures.saturating_sub(1)))
+}

@@ -1,0 +1,148 @@
+//! Reads the histories of members: from the member itself, or else from the newest copy.
+
+use covey_core::{
+    monitor::{Metric, MetricRecord},
+    node::{NodeState, NodeView},
+};
+use covey_types::{NodeId, Wall};
+use futures::future::try_join_all;
+
+use super::{ApiResult, Control, ErrorCode};
+use crate::{
+    observe::monitor::{
+        MetricQuery, MetricResponse, MetricsWindow, SeriesQuery, SeriesSources, may_keep_copies,
+    },
+    rpc::NodeRpc,
+};
+
+/// Maximum number of responses to one query: twice as many as the largest allowed query needs.
+const MAX_PAGES: usize = 64;
+
+/// Query for each member; see [`SeriesQuery`].
+pub(super) struct HistoryRequest {
+    pub(super) sources: SeriesSources,
+    pub(super) window: MetricsWindow,
+    pub(super) metrics: Vec<Metric>,
+    pub(super) own: bool,
+}
+
+/// History of one member in a window.
+pub(super) struct MemberHistory {
+    pub(super) node: NodeId,
+    pub(super) name: String,
+    /// Steps with measurements, oldest first; `None` without a reply and without a copy.
+    steps: Option<Vec<MetricRecord>>,
+    /// End of the copy from which the steps were read.
+    pub(super) copy_until: Option<Wall>,
+}
+
+impl MemberHistory {
+    pub(super) fn records(&self) -> &[MetricRecord] {
+        self.steps.as_deref().unwrap_or_default()
+    }
+
+    pub(super) fn is_from_member(&self) -> bool {
+        self.steps.is_some() && self.copy_until.is_none()
+    }
+}
+
+/// Returns the members whose history could not be read.
+pub(super) fn missing(histories: &[MemberHistory]) -> Vec<NodeId> {
+    histories.iter().filter(|history| history.steps.is_none()).map(|history| history.node).collect()
+}
+
+impl HistoryRequest {
+    /// Reads the history of the member `only`, or those of all members, ordered by name.
+    ///
+    /// # Errors
+    ///
+    /// [`ErrorCode::TooManyPoints`] if a node reports the limit; a bad value for an unknown member.
+    pub(super) async fn read(
+        &self,
+        control: &Control,
+        only: Option<NodeId>,
+    ) -> ApiResult<Vec<MemberHistory>> {
+        let views = control.view_now().await?;
+        let mut members: Vec<_> =
+            views.nodes.iter().filter(|view| only.is_none_or(|node| node == view.id)).collect();
+        if let Some(node) = only.filter(|_| members.is_empty()) {
+            return Err(ErrorCode::bad_value("node", node.to_string()).into());
+        }
+        members.sort_by_key(|view| (&view.name, view.id));
+
+        let rpc = &control.node.parts.rpc;
+        let reads: Vec<_> =
+            members.into_iter().map(|member| self.read_member(rpc, member, &views.nodes)).collect();
+        try_join_all(reads).await
+    }
+
+    /// Reads one history. A member that has fallen silent is not asked, since that costs a timeout.
+    async fn read_member(
+        &self,
+        rpc: &NodeRpc,
+        member: &NodeView,
+        all: &[NodeView],
+    ) -> ApiResult<MemberHistory> {
+        let node = member.id;
+        let mut history =
+            MemberHistory { node, name: member.name.clone(), steps: None, copy_until: None };
+        if member.this || matches!(member.state, NodeState::Alive | NodeState::Resuming) {
+            history.steps = self.read_pages(rpc, node, node).await?;
+        }
+        if history.steps.is_some() {
+            return Ok(history);
+        }
+
+        let keepers: Vec<NodeId> = all
+            .iter()
+            .filter(|other| other.id != node && may_keep_copies(other))
+            .map(|other| other.id)
+            .collect();
+        let responses = rpc.query_all(&keepers, &MetricQuery::CopyEnd(node)).await;
+        let copy = |(keeper, response)| {
+            let Some(MetricResponse::CopyEnd(end)) = response else { return None };
+            Some((end?, keeper))
+        };
+        if let Some((end, keeper)) = responses.into_iter().filter_map(copy).max() {
+            history.steps = self.read_pages(rpc, keeper, node).await?;
+            history.copy_until = history.steps.as_ref().map(|_| Wall(end.saturating_mul(1_000)));
+        }
+        Ok(history)
+    }
+
+    /// Reads the history of `node` from `holder`; `None` if a response is missing.
+    async fn read_pages(
+        &self,
+        rpc: &NodeRpc,
+        holder: NodeId,
+        node: NodeId,
+    ) -> ApiResult<Option<Vec<MetricRecord>>> {
+        let mut steps = Vec::new();
+        let mut page_from = 0;
+        for _ in 0..MAX_PAGES {
+            match rpc.query(holder, &MetricQuery::Series(self.query(node, page_from))).await {
+                Some(MetricResponse::Series { records, next }) => {
+                    steps.extend(records);
+                    let Some(next) = next else { return Ok(Some(steps)) };
+                    page_from = next;
+                }
+                Some(MetricResponse::TooMuch { points, max }) => {
+                    return Err(ErrorCode::TooManyPoints { points, max }.into());
+                }
+                Some(_) | None => break,
+            }
+        }
+        Ok(None)
+    }
+
+    pub(super) fn query(&self, node: NodeId, page_from: u64) -> SeriesQuery {
+        SeriesQuery {
+            node,
+            sources: self.sources.clone(),
+            window: self.window,
+            metrics: self.metrics.clone(),
+            own: self.own,
+            page_from,
+        }
+    }
+}

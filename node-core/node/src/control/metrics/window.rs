@@ -1,0 +1,88 @@
+//! Division of a requested time range into steps. A window is widened to whole steps.
+
+use covey_core::monitor::Recorder;
+use covey_types::Wall;
+
+use super::{ApiResult, ErrorCode};
+use crate::observe::monitor::{MetricsWindow, RETAINED_DAYS, resolution_s};
+
+/// Maximum span in seconds, which equals the retention of metrics.
+const MAX_SPAN_S: u32 = RETAINED_DAYS * 86_400;
+const DEFAULT_SPAN_S: u32 = 900;
+/// Default number of steps, chosen for charts.
+const DEFAULT_STEPS: u64 = 180;
+
+/// Returns a window that includes the present second.
+pub(super) fn until_now(
+    now: Wall,
+    span_s: Option<u32>,
+    step_s: Option<u32>,
+) -> ApiResult<MetricsWindow> {
+    let Some(step) = step_s.map(u64::from) else { return ending(now, now, span_s) };
+
+    let span = checked_span(span_s)?;
+    let resolution = if span <= Recorder::LIVE_SECONDS { 1 } else { resolution_s(span) };
+    if step == 0 || step > span || !step.is_multiple_of(resolution) {
+        return Err(ErrorCode::bad_value("step_s", step.to_string()).into());
+    }
+    Ok(covering(now.0.div_ceil(1_000), span, step))
+}
+
+/// Returns a window for a chart of the `span_s` seconds before `until`.
+pub(super) fn ending(now: Wall, until: Wall, span_s: Option<u32>) -> ApiResult<MetricsWindow> {
+    let span = checked_span(span_s)?;
+    let until = until.min(now).0.div_ceil(1_000);
+
+    let age = now.0.div_ceil(1_000) - until + span;
+    Ok(covering(until, span, span.div_ceil(DEFAULT_STEPS).next_multiple_of(resolution_s(age))))
+}
+
+fn covering(until: u64, span: u64, step: u64) -> MetricsWindow {
+    let narrow = |number: u64| u32::try_from(number).unwrap_or(MAX_SPAN_S);
+    let first = until.saturating_sub(span) / step;
+    MetricsWindow {
+        from: first * step,
+        step: narrow(step),
+        count: narrow(until.div_ceil(step) - first),
+    }
+}
+
+fn checked_span(span_s: Option<u32>) -> ApiResult<u64> {
+    let span = span_s.unwrap_or(DEFAULT_SPAN_S);
+    if !(1..=MAX_SPAN_S).contains(&span) {
+        return Err(ErrorCode::bad_value("span_s", span.to_string()).into());
+    }
+    Ok(span.into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NOW: Wall = Wall(1_700_000_003_999);
+
+    #[test]
+    fn window_covers_its_whole_span_and_the_present() {
+        for (span, step) in [(900, 10), (86_400, 480), (30 * 86_400, 14_400)] {
+            let window = until_now(NOW, Some(span), None).unwrap();
+
+            assert_eq!(window.step, step);
+            assert!(window.span().contains(&(NOW.0 / 1_000)));
+            assert!(window.span().contains(&(NOW.0 / 1_000 - u64::from(span))));
+        }
+    }
+
+    #[test]
+    fn step_below_the_stored_resolution_is_refused() {
+        assert!(until_now(NOW, Some(86_400), Some(30)).is_err());
+        assert!(until_now(NOW, Some(30 * 86_400), Some(600)).is_err());
+    }
+
+    #[test]
+    fn steps_of_a_past_range_depend_on_its_age() {
+        let step_before =
+            |hours: u64| ending(NOW, Wall(NOW.0 - hours * 3_600_000), Some(900)).unwrap().step;
+
+        assert_eq!([0, 12, 72].map(step_before), [10, 60, 900]);
+    }
+}

@@ -1,0 +1,113 @@
+//! Commands about problems and their rules. The list of problems is part of the status.
+
+mod delivery;
+
+use covey_core::{
+    Command,
+    monitor::AlertThresholds,
+    problems::{ProblemCommand, ProblemKey},
+};
+use covey_types::{
+    DurationExt as _,
+    alert::{AlertRule, MetricSubject, Severity, Subject},
+};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+pub use delivery::*;
+
+use super::{ApiResult, Control, ListAlertRules};
+
+/// Alert rule.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]
+pub struct AlertRuleRow {
+    pub rule: AlertRule,
+    pub subject_kind: MetricSubject,
+    pub severity: Severity,
+    /// Threshold to raise an alert: percent, exits within five minutes, milliseconds, or in the unit of
+    /// a user's metric. `None` for lost nodes and lost quorum, or if the rule is off.
+    pub raise: Option<f32>,
+    /// Threshold to clear an alert, in the same unit.
+    pub clear: Option<f32>,
+    /// Time for which the condition must last to raise an alert, in milliseconds.
+    pub raise_after_ms: u64,
+    /// Time below the threshold that clears an alert, in milliseconds.
+    pub clear_after_ms: u64,
+    /// `true` if the rule is on.
+    pub enabled: bool,
+    /// Setting that defines the threshold; `None` if the rule has no threshold.
+    pub setting: Option<String>,
+    /// Text of a rule in the setting `alerts.rules`; `None` for the rules of Covey.
+    pub definition: Option<String>,
+}
+
+/// Dismisses an open problem on all nodes: it is neither counted nor notified until it has ended.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+#[ts(optional_fields)]
+pub struct DismissProblem {
+    pub rule: AlertRule,
+    pub subject: Subject,
+    /// Also dismisses the problem whenever it recurs; default `false`.
+    pub always: Option<bool>,
+}
+
+/// Takes back the dismissal of an open problem.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(deny_unknown_fields)]
+pub struct RestoreProblem {
+    pub rule: AlertRule,
+    pub subject: Subject,
+}
+
+pub(super) async fn rules(control: &Control, _: ListAlertRules) -> ApiResult<Vec<AlertRuleRow>> {
+    let values = control.node.settings().values();
+    let builtin_row = |rule: AlertRule| {
+        let thresholds = AlertThresholds::of(rule, &values);
+        let subject_kind = rule.subject_kind()?;
+        let is_always_enabled = matches!(rule, AlertRule::NodeLost | AlertRule::NoQuorum);
+        let raise_after =
+            if rule == AlertRule::NodeLost { Some(values.alert_node_lost) } else { None };
+        let raise_after = raise_after
+            .or(thresholds.map(|thresholds| thresholds.raise_after))
+            .unwrap_or(values.alert_after);
+        Some(AlertRuleRow {
+            rule,
+            subject_kind,
+            severity: rule.severity(),
+            raise: thresholds.map(|thresholds| thresholds.raise),
+            clear: thresholds.map(|thresholds| thresholds.clear),
+            raise_after_ms: raise_after.saturating_millis(),
+            clear_after_ms: thresholds
+                .map_or(0, |thresholds| thresholds.clear_after.saturating_millis()),
+            enabled: is_always_enabled || thresholds.is_some(),
+            setting: (rule != AlertRule::NoQuorum).then(|| format!("alerts.{}", rule.name())),
+            definition: None,
+        })
+    };
+    let user_rules = values.alert_rules.iter().map(|rule| AlertRuleRow {
+        rule: AlertRule::Own(rule.name),
+        subject_kind: rule.subject_kind(),
+        severity: AlertRule::Own(rule.name).severity(),
+        raise: Some(rule.limit),
+        clear: Some(rule.clear_limit(values.alert_margin)),
+        raise_after_ms: rule.after.saturating_millis(),
+        clear_after_ms: values.alert_clear_after.saturating_millis(),
+        enabled: rule.metric().is_some(),
+        setting: Some("alerts.rules".to_owned()),
+        definition: Some(rule.to_string()),
+    });
+    Ok(AlertRule::ALL.into_iter().filter_map(builtin_row).chain(user_rules).collect())
+}
+
+pub(super) async fn dismiss(control: &Control, request: DismissProblem) -> ApiResult<()> {
+    let DismissProblem { rule, subject, always } = request;
+    let command =
+        if always == Some(true) { ProblemCommand::DismissAlways } else { ProblemCommand::Dismiss };
+    control.execute(Command::Problem { key: ProblemKey { rule, subject }, command }).await
+}
+
+pub(super) async fn restore(control: &Control, request: RestoreProblem) -> ApiResult<()> {
+    let key = ProblemKey { rule: request.rule, subject: request.subject };
+    control.execute(Command::Problem { key, command: ProblemCommand::Restore }).await
+}

@@ -1,0 +1,93 @@
+//! Availability of agents: when each was up, down, or stopped.
+//!
+//! Every node records what it sees of all agents into one history, and merges the histories of the
+//! other members into it. Time without a record is unknown. Events cannot serve instead: repeated
+//! ones are aggregated, and none is written when the power fails.
+
+mod exchange;
+mod files;
+mod history;
+mod outages;
+mod recorder;
+mod report;
+mod sampler;
+#[cfg(test)]
+mod tests;
+
+use std::{path::PathBuf, sync::Arc, time::Duration};
+
+use covey_os::clock;
+use covey_types::{ClusterId, Wall};
+use parking_lot::Mutex;
+use tokio::sync::{Notify, watch};
+
+pub(crate) use self::report::{MAX_SPAN, ReportScope, ReportedAgent};
+use self::{history::UptimeHistory, recorder::Recorder};
+pub use self::{
+    outages::{Outage, OutageData},
+    report::{AgentAvailability, AvailabilityReport, AvailabilityTotals},
+};
+use crate::{base::Base, rpc::NodeRpc};
+
+/// Availability history of this node; cheap to clone.
+#[derive(Clone, Debug)]
+pub(crate) struct Availability {
+    rpc: NodeRpc,
+    folder: PathBuf,
+    state: Arc<Mutex<State>>,
+    /// Separate from `state`, since the event loop reads it and must not wait for a report.
+    recorder: Arc<Mutex<Recorder>>,
+    /// Requests an exchange with the members.
+    exchange_due: Arc<Notify>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// Cluster to which the history belongs; `None` until it is loaded.
+    cluster: Option<ClusterId>,
+    history: UptimeHistory,
+    /// Correction of a clock that differs from those of the other members.
+    clock_offset_ms: i64,
+}
+
+impl State {
+    fn now(&self) -> Wall {
+        Wall(clock::wall().0.saturating_add_signed(self.clock_offset_ms))
+    }
+}
+
+/// Starts recording into `folder`. `names` changes whenever an agent begins or ceases to run.
+pub(crate) fn start(
+    base: &Base,
+    rpc: &NodeRpc,
+    folder: PathBuf,
+    names: watch::Receiver<u64>,
+) -> Availability {
+    let availability = Availability {
+        rpc: rpc.clone(),
+        folder,
+        state: Arc::default(),
+        recorder: Arc::default(),
+        exchange_due: Arc::default(),
+    };
+
+    exchange::register(rpc, Arc::clone(&availability.state));
+    base.supervise_with("availability exchange", availability.clone(), exchange::run);
+    base.supervise_with("availability files", availability.clone(), files::run);
+    let sampled = availability.clone();
+    base.supervise("availability", move |base| sampler::run(base, sampled.clone(), names.clone()));
+    availability
+}
+
+impl Availability {
+    /// Time that a report waits for the members. A silent member must not delay a page for longer.
+    const REPORT_WAIT: Duration = Duration::from_millis(700);
+
+    /// Reports the availability, including the latest records of the reachable members.
+    pub(crate) async fn report(&self, scope: &ReportScope) -> AvailabilityReport {
+        let _timed_out = tokio::time::timeout(Self::REPORT_WAIT, self.pull_from_members()).await;
+
+        let state = self.state.lock();
+        report::create(&state.history, scope, state.now())
+    }
+}

@@ -1,0 +1,195 @@
+//! Anti-entropy of histories: a node pulls the days whose hashes differ from its own.
+
+use std::{collections::BTreeMap, sync::Arc, time::Duration};
+
+use covey_os::clock;
+use covey_types::{ClusterId, Name, NodeId, Wall, certificate::Role, wire};
+use futures::future::join_all;
+use parking_lot::Mutex;
+use serde::{Deserialize, Serialize};
+
+use super::{
+    Availability, State,
+    history::{DAY_MS, Digest, KEPT_DAYS, Track, UptimeHistory, day_of},
+};
+use crate::{
+    base::{Base, ticks::Ticks},
+    rpc::{NodeRpc, PeerQuery},
+};
+
+/// Interval at rest. Every node sees every agent itself, so an exchange only refines its records.
+const INTERVAL: Duration = Duration::from_mins(5);
+/// Delay after the arrival of a member, in which it loads its history and further members arrive.
+const ARRIVAL_DELAY: Duration = Duration::from_secs(2);
+/// Members in one exchange: all in a home. In a larger cluster, successive exchanges take turns.
+const MAX_MEMBERS: usize = 8;
+/// Size in bytes at which a page ends; well below the limit of a frame.
+const PAGE_LEN: usize = 128 << 10;
+/// Pages from one member in one exchange: a month of 10,000 agents.
+const MAX_PAGES: usize = 256;
+/// Smallest difference of clocks that is corrected. A smaller one may be the delay of a response.
+const MIN_CLOCK_OFFSET_MS: u64 = 2_000;
+
+/// Place of a track in a history.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct TrackKey {
+    pub(super) day: u64,
+    pub(super) name: Name,
+}
+
+/// Asks a member for the tracks of the days in which its history differs.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct HistoryQuery {
+    pub(super) cluster: ClusterId,
+    pub(super) digests: BTreeMap<u64, Digest>,
+    /// Last track of the previous page.
+    pub(super) after: Option<TrackKey>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct HistoryPage {
+    pub(super) tracks: BTreeMap<TrackKey, Track>,
+    pub(super) has_more: bool,
+    /// Uncorrected clock of the member.
+    clock: Wall,
+}
+
+impl PeerQuery for HistoryQuery {
+    const NAME: &'static str = "availability";
+    const ROLE: Role = Role::Observer;
+    const TIMEOUT: Duration = Duration::from_millis(MIN_CLOCK_OFFSET_MS);
+    type Response = HistoryPage;
+}
+
+/// Answers the queries of members.
+pub(super) fn register(rpc: &NodeRpc, state: Arc<Mutex<State>>) {
+    rpc.register(move |_, query: HistoryQuery| {
+        let state = Arc::clone(&state);
+        async move {
+            let mut state = state.lock();
+            let is_same_cluster = state.cluster == Some(query.cluster);
+            is_same_cluster.then(|| page(&mut state.history, &query))
+        }
+    });
+}
+
+/// Pulls from the members until the node stops.
+pub(super) async fn run(base: Base, availability: Availability) {
+    let mut ticks = Ticks::new(INTERVAL, &base.inputs);
+    loop {
+        let arrival = async {
+            availability.exchange_due.notified().await;
+            tokio::time::sleep(ARRIVAL_DELAY).await;
+        };
+        let is_running = tokio::select! {
+            is_running = ticks.next() => is_running,
+            () = arrival => true,
+        };
+        if !is_running {
+            return;
+        }
+
+        let offsets = availability.pull_from_members().await;
+        availability.correct_clock(offsets);
+    }
+}
+
+pub(super) fn page(history: &mut UptimeHistory, query: &HistoryQuery) -> HistoryPage {
+    let mut page = HistoryPage { tracks: BTreeMap::new(), has_more: false, clock: clock::wall() };
+    let mut len = 0;
+
+    let digests = history.digests();
+    let differing =
+        history.days.iter().filter(|(day, _)| digests.get(*day) != query.digests.get(*day));
+    for (number, day) in differing {
+        for (name, track) in &day.tracks {
+            let key = TrackKey { day: *number, name: name.clone() };
+            if Some(&key) <= query.after.as_ref() {
+                continue;
+            }
+            if len >= PAGE_LEN {
+                page.has_more = true;
+                return page;
+            }
+
+            len += name.as_str().len() + wire::to_bytes(track).map_or(0, |bytes| bytes.len());
+            page.tracks.insert(key, track.clone());
+        }
+    }
+    page
+}
+
+impl Availability {
+    /// Merges the histories of the members that may host agents. Returns by how many milliseconds
+    /// each of their clocks is ahead.
+    pub(super) async fn pull_from_members(&self) -> Vec<i64> {
+        let mut members = self.rpc.peers();
+        members.retain(|member| self.rpc.role_of(*member) > Some(Role::Observer));
+
+        let turn = usize::try_from(clock::wall().0 / 1_000 / INTERVAL.as_secs()).unwrap_or(0);
+        let first = turn.checked_rem(members.len()).unwrap_or(0);
+        members.rotate_left(first);
+        members.truncate(MAX_MEMBERS);
+
+        let pulls: Vec<_> = members.into_iter().map(|member| self.pull(member)).collect();
+        join_all(pulls).await.into_iter().flatten().collect()
+    }
+
+    async fn pull(&self, member: NodeId) -> Option<i64> {
+        let mut query = {
+            let mut state = self.state.lock();
+            HistoryQuery { cluster: state.cluster?, digests: state.history.digests(), after: None }
+        };
+
+        for _ in 0..MAX_PAGES {
+            let page = self.rpc.query(member, &query).await?;
+            let offset_ms =
+                page.clock.0.cast_signed().saturating_sub(clock::wall().0.cast_signed());
+            self.merge(query.cluster, &page);
+            if !page.has_more {
+                return page.clock.is_set().then_some(offset_ms);
+            }
+            query.after = page.tracks.into_keys().next_back();
+        }
+        None
+    }
+
+    fn merge(&self, cluster: ClusterId, page: &HistoryPage) {
+        let mut state = self.state.lock();
+        if state.cluster != Some(cluster) {
+            return;
+        }
+
+        let today = day_of(state.now());
+        let kept_days = today.saturating_sub(KEPT_DAYS)..=today;
+        for (key, track) in page.tracks.iter().filter(|(key, _)| kept_days.contains(&key.day)) {
+            state.history.merge(key.day, &key.name, track);
+        }
+    }
+
+    /// Adopts the common time of the members. Otherwise "up" by a wrong clock would cover an outage.
+    fn correct_clock(&self, offsets_ms: Vec<i64>) {
+        let Some(offset_ms) = common_offset(offsets_ms) else { return };
+
+        let mut state = self.state.lock();
+        if state.clock_offset_ms.abs_diff(offset_ms) > MIN_CLOCK_OFFSET_MS {
+            state.clock_offset_ms = offset_ms;
+            self.recorder.lock().interrupt();
+        }
+    }
+}
+
+/// Returns the offset of the median clock, including that of this node; `None` without others.
+///
+/// Of two clocks the later one counts, since a computer without a clock battery boots in the past.
+/// A single member cannot move the time by more than a day.
+pub(super) fn common_offset(mut offsets_ms: Vec<i64>) -> Option<i64> {
+    match offsets_ms.as_slice() {
+        [] => return None,
+        [only] if only.unsigned_abs() > DAY_MS => return None,
+        _ => offsets_ms.push(0),
+    }
+
+    offsets_ms.sort_unstable();
+    offsets_ms.get(offsets_ms.len() / 2).copied()
+}

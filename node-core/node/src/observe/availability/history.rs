@@ -1,0 +1,192 @@
+//! History of all agents, by day. At each moment the greatest observation prevails, so merging is
+//! commutative, associative and idempotent: nodes that have exchanged their histories hold the same.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use covey_core::node::Observation;
+use covey_types::{Name, NodeId, Wall, wire};
+use serde::{Deserialize, Serialize};
+
+pub(super) const DAY_MS: u64 = 86_400_000;
+/// Days that are kept before the current one: enough for the longest report.
+pub(super) const KEPT_DAYS: u64 = 31;
+/// Maximum number of intervals, and of notes, per agent and day. It holds several hundred outages,
+/// and fits into one message. The rest of such a day is unknown.
+const MAX_ENTRIES: usize = 2_000;
+
+/// Time in which the observation of an agent did not change; `to` is exclusive.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Interval {
+    pub(super) from: Wall,
+    pub(super) to: Wall,
+    pub(super) observation: Observation,
+}
+
+/// Event that explains an outage. It is copied here, since events may be kept for a shorter time.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Note {
+    pub(super) at: Wall,
+    pub(super) kind: NoteKind,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) enum NoteKind {
+    /// The agent was removed: a later agent of the name has a history of its own.
+    Removed,
+    /// The agent continued from a snapshot that `node` took at `taken`, before it was lost.
+    Restored { node: NodeId, taken: Wall },
+    /// `node` has set the changes aside without which the agent continued.
+    KeptAside { node: NodeId },
+    /// The agent started without the state of its memory, or a user gave up its files.
+    StateLost,
+    /// An update failed, and the previous version took effect again.
+    RolledBack,
+}
+
+/// Records of one agent.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Track {
+    /// In order of time, without overlaps.
+    pub(super) intervals: Vec<Interval>,
+    pub(super) notes: BTreeSet<Note>,
+}
+
+/// Records of one day in UTC, which is the unit of storage and of comparison.
+#[derive(Debug, Default)]
+pub(super) struct Day {
+    pub(super) tracks: BTreeMap<Name, Track>,
+    pub(super) is_saved: bool,
+    /// Cached hash of `tracks`.
+    digest: Option<Digest>,
+}
+
+pub(super) type Digest = [u8; 32];
+
+#[derive(Debug, Default)]
+pub(super) struct UptimeHistory {
+    /// Days by their number since the Unix epoch.
+    pub(super) days: BTreeMap<u64, Day>,
+}
+
+pub(super) fn day_of(time: Wall) -> u64 {
+    time.0 / DAY_MS
+}
+
+impl Interval {
+    pub(super) fn length_ms(&self) -> u64 {
+        self.to.0.saturating_sub(self.from.0)
+    }
+
+    /// Returns the part between two times, which may be empty.
+    pub(super) fn clipped(&self, from: Wall, to: Wall) -> Self {
+        let observation = self.observation.clone();
+        Self { from: self.from.max(from), to: self.to.min(to), observation }
+    }
+}
+
+impl Track {
+    /// Adds an interval wherever no greater observation exists. Returns `true` after a change.
+    fn insert(&mut self, new: &Interval) -> bool {
+        if new.length_ms() == 0 {
+            return false;
+        }
+        // Includes the adjacent intervals, which may join the new one.
+        let first = self.intervals.partition_point(|old| old.to < new.from);
+        let end = self.intervals.partition_point(|old| old.from <= new.to);
+        let touched = self.intervals.get(first..end).unwrap_or_default();
+
+        let mut merged = Vec::new();
+        let mut covered_until = new.from;
+        for old in touched {
+            append(&mut merged, new.clipped(covered_until, old.from));
+            append(&mut merged, old.clipped(old.from, new.from));
+            let winner = if old.observation < new.observation { new } else { old };
+            append(&mut merged, winner.clipped(old.from.max(new.from), old.to.min(new.to)));
+            append(&mut merged, old.clipped(new.to, old.to));
+            covered_until = old.to;
+        }
+        append(&mut merged, new.clipped(covered_until, new.to));
+
+        let is_changed = merged != touched;
+        drop(self.intervals.splice(first..end, merged));
+        self.intervals.truncate(MAX_ENTRIES);
+        is_changed
+    }
+}
+
+/// Appends an interval unless it is empty, and joins it with an equal predecessor.
+fn append(intervals: &mut Vec<Interval>, next: Interval) {
+    if next.length_ms() == 0 {
+        return;
+    }
+    match intervals.last_mut() {
+        Some(last) if last.to == next.from && last.observation == next.observation => {
+            last.to = next.to;
+        }
+        Some(_) | None => intervals.push(next),
+    }
+}
+
+impl UptimeHistory {
+    /// Adds an observation of this node.
+    pub(super) fn record(&mut self, name: &Name, interval: &Interval) {
+        for day in day_of(interval.from)..=day_of(interval.to) {
+            self.record_in(day, name, interval);
+        }
+    }
+
+    pub(super) fn note(&mut self, name: &Name, note: Note) {
+        self.change(day_of(note.at), name, |track| {
+            track.notes.len() < MAX_ENTRIES && track.notes.insert(note)
+        });
+    }
+
+    /// Merges the track of a day from a file or a member; ignores what lies outside of that day.
+    pub(super) fn merge(&mut self, day: u64, name: &Name, track: &Track) {
+        for interval in track.intervals.iter().take(MAX_ENTRIES) {
+            self.record_in(day, name, interval);
+        }
+        for note in track.notes.iter().filter(|note| day_of(note.at) == day) {
+            self.note(name, *note);
+        }
+    }
+
+    /// Returns the records of an agent over all days.
+    pub(super) fn track(&self, name: &Name) -> Track {
+        let mut whole = Track::default();
+        for track in self.days.values().filter_map(|day| day.tracks.get(name)) {
+            for interval in &track.intervals {
+                append(&mut whole.intervals, interval.clone());
+            }
+            whole.notes.extend(&track.notes);
+        }
+        whole
+    }
+
+    /// Returns a hash of each day.
+    pub(super) fn digests(&mut self) -> BTreeMap<u64, Digest> {
+        let mut digests = BTreeMap::new();
+        for (number, Day { tracks, digest, .. }) in &mut self.days {
+            let hash = || *blake3::hash(&wire::to_bytes(&*tracks).unwrap_or_default()).as_bytes();
+            digests.insert(*number, *digest.get_or_insert_with(hash));
+        }
+        digests
+    }
+
+    fn record_in(&mut self, day: u64, name: &Name, interval: &Interval) {
+        let midnight = day.saturating_mul(DAY_MS);
+        let part = interval.clipped(Wall(midnight), Wall(midnight.saturating_add(DAY_MS)));
+        if part.length_ms() > 0 {
+            self.change(day, name, |track| track.insert(&part));
+        }
+    }
+
+    /// Edits a track; `edit` returns `true` if it has changed anything.
+    fn change(&mut self, day: u64, name: &Name, edit: impl FnOnce(&mut Track) -> bool) {
+        let day = self.days.entry(day).or_default();
+        if edit(day.tracks.entry(name.clone()).or_default()) {
+            day.digest = None;
+            day.is_saved = false;
+        }
+    }
+}

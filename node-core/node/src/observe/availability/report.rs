@@ -1,0 +1,224 @@
+//! Reports: totals, strip and outages of agents over a range of time.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use covey_core::node::{OutageCause, ServiceState};
+use covey_types::{DurationExt as _, Name, NodeId, Wall};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use super::{
+    history::{DAY_MS, Interval, NoteKind, Track, UptimeHistory},
+    outages::{self, Outage},
+};
+
+/// Longest range of a report.
+pub(crate) const MAX_SPAN: Duration = Duration::from_hours(30 * 24);
+/// Cells of the strip on the page of an agent, and in a list.
+const DETAILED_CELLS: u64 = 60;
+const COMPACT_CELLS: u64 = 12;
+/// Outages in a detailed report; more than a person reads.
+const MAX_OUTAGES: usize = 200;
+/// Time in which every connected node learns of a removal, and stops recording the agent.
+const REMOVAL_DELAY: Duration = Duration::from_secs(2);
+/// Longest wait for a computer that belongs to an ordinary start. Computers that boot together find
+/// each other within this time.
+const START_WAIT_MS: u64 = 60_000;
+/// Shortest time up that ends an outage. The samples of two busy nodes differ by less.
+const MIN_RECOVERY: Duration = Duration::from_secs(2);
+/// Age up to which the latest record stands for the present: the time to declare a silent host down.
+const RECORDING_LAG: Duration = Duration::from_secs(10);
+
+/// Availability of agents between two times.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct AvailabilityReport {
+    pub from: Wall,
+    pub to: Wall,
+    pub agents: Vec<AgentAvailability>,
+}
+
+/// Availability of an agent. A service with replicas is up while any replica is.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct AgentAvailability {
+    pub name: Name,
+    /// Time of the oldest record; earlier time is in no total. `None` without records.
+    pub since: Option<Wall>,
+    /// Last 24 hours.
+    pub day: AvailabilityTotals,
+    /// Last 7 days.
+    pub week: AvailabilityTotals,
+    /// Last 30 days.
+    pub month: AvailabilityTotals,
+    /// Range of the report in equal parts, oldest first.
+    pub strip: Vec<AvailabilityTotals>,
+    /// Number of outages that reach into the range.
+    pub outage_count: u32,
+    /// Latest 200 of them, newest first; in a report on all agents, only the latest.
+    pub outages: Vec<Outage>,
+}
+
+/// Time that an agent spent in each state.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct AvailabilityTotals {
+    pub up_ms: u64,
+    pub down_ms: u64,
+    /// Stopped on purpose, or in the start that followed.
+    pub stopped_ms: u64,
+    /// Observed by no computer.
+    pub unknown_ms: u64,
+}
+
+impl AvailabilityTotals {
+    /// Returns the share of the time up among the time up or down, in hundredths of a percent;
+    /// `None` without such time. It is rounded down, so that 100 % means no outage.
+    #[must_use]
+    pub fn basis_points(self) -> Option<u64> {
+        self.up_ms.saturating_mul(10_000).checked_div(self.up_ms.saturating_add(self.down_ms))
+    }
+}
+
+/// Subject of a report.
+#[derive(Debug)]
+pub(crate) struct ReportScope {
+    pub(crate) agents: Vec<ReportedAgent>,
+    pub(crate) span: Duration,
+    /// `true` for a fine strip and the list of outages.
+    pub(crate) is_detailed: bool,
+    pub(crate) node_names: BTreeMap<NodeId, String>,
+}
+
+#[derive(Debug)]
+pub(crate) struct ReportedAgent {
+    pub(crate) name: Name,
+    /// Names of its replicas, under which events are recorded.
+    pub(crate) instances: Vec<Name>,
+    pub(crate) has_data: bool,
+}
+
+/// Records of the agent that has a name now.
+pub(super) struct Lifetime {
+    pub(super) track: Track,
+    since: Option<Wall>,
+    /// Present time, as far as it is recorded.
+    pub(super) until: Wall,
+}
+
+pub(super) fn create(
+    history: &UptimeHistory,
+    scope: &ReportScope,
+    now: Wall,
+) -> AvailabilityReport {
+    let ago = |span_ms: u64| Wall(now.0.saturating_sub(span_ms));
+    let from = ago(scope.span.saturating_millis());
+    let (cells, max_outages) =
+        if scope.is_detailed { (DETAILED_CELLS, MAX_OUTAGES) } else { (COMPACT_CELLS, 1) };
+    let edge = |cell: u64| Wall(from.0 + (now.0 - from.0) * cell / cells);
+
+    let report = |agent: &ReportedAgent| {
+        let lifetime = Lifetime::of(agent, history, now);
+        let mut outages = outages::list(&lifetime, agent.has_data, &scope.node_names);
+        outages.retain(|outage| outage.to > from);
+
+        AgentAvailability {
+            name: agent.name.clone(),
+            since: lifetime.since,
+            day: lifetime.totals(ago(DAY_MS), now),
+            week: lifetime.totals(ago(7 * DAY_MS), now),
+            month: lifetime.totals(ago(30 * DAY_MS), now),
+            strip: (0..cells).map(|cell| lifetime.totals(edge(cell), edge(cell + 1))).collect(),
+            outage_count: u32::try_from(outages.len()).unwrap_or(u32::MAX),
+            outages: outages.into_iter().rev().take(max_outages).collect(),
+        }
+    };
+    AvailabilityReport { from, to: now, agents: scope.agents.iter().map(report).collect() }
+}
+
+impl Lifetime {
+    fn of(agent: &ReportedAgent, history: &UptimeHistory, now: Wall) -> Self {
+        let Track { intervals, mut notes } = history.track(&agent.name);
+        let removal = notes.iter().rfind(|note| note.kind == NoteKind::Removed && note.at <= now);
+        let start = removal.map_or(Wall(0), |note| note.at + REMOVAL_DELAY);
+
+        for replica in agent.instances.iter().filter(|name| **name != agent.name) {
+            notes.extend(history.track(replica).notes);
+        }
+        notes.retain(|note| note.at >= start);
+
+        let mut intervals: Vec<_> = intervals.iter().map(|it| it.clipped(start, now)).collect();
+        intervals.retain(|interval| interval.length_ms() > 0);
+        let intervals = without_first_starts(&without_flicker(intervals));
+
+        let since = intervals.first().map(|first| first.from);
+        let latest = intervals.last().map(|last| last.to);
+        let until = latest.filter(|latest| now.since(*latest) < RECORDING_LAG).unwrap_or(now);
+        Self { track: Track { intervals, notes }, since, until }
+    }
+
+    fn totals(&self, from: Wall, to: Wall) -> AvailabilityTotals {
+        let mut totals = AvailabilityTotals::default();
+        let Some(since) = self.since else { return totals };
+        let (from, to) = (from.max(since), to.min(self.until));
+        totals.unknown_ms = to.0.saturating_sub(from.0);
+
+        let intervals = &self.track.intervals;
+        let first = intervals.partition_point(|interval| interval.to <= from);
+        for interval in intervals.iter().skip(first).take_while(|interval| interval.from < to) {
+            let length_ms = interval.clipped(from, to).length_ms();
+            totals.unknown_ms -= length_ms;
+            match interval.observation.state {
+                ServiceState::Up(_) => totals.up_ms += length_ms,
+                ServiceState::Down(_) => totals.down_ms += length_ms,
+                ServiceState::Stopped => totals.stopped_ms += length_ms,
+            }
+        }
+        totals
+    }
+}
+
+/// Joins outages between which the agent was up for less than [`MIN_RECOVERY`].
+fn without_flicker(intervals: Vec<Interval>) -> Vec<Interval> {
+    let is_down = |interval: &Interval| outages::cause_of(interval).is_some();
+    let is_up = |interval: &Interval| matches!(interval.observation.state, ServiceState::Up(_));
+
+    let mut kept: Vec<Interval> = Vec::new();
+    for interval in intervals {
+        if is_down(&interval)
+            && let Some(index) = kept.iter().rposition(|earlier| !is_up(earlier))
+            && let Some(earlier) = kept.get_mut(index)
+            && is_down(earlier)
+            && interval.from.since(earlier.to) < MIN_RECOVERY
+        {
+            earlier.to = interval.from;
+            kept.truncate(index + 1);
+        }
+        kept.push(interval);
+    }
+    kept
+}
+
+/// Adds each start without a fault to the stopped or unknown time before it: such a start interrupts
+/// nothing, and after a restart of the node, a stack has even kept running.
+fn without_first_starts(intervals: &[Interval]) -> Vec<Interval> {
+    let mut kept: Vec<Interval> = Vec::new();
+    for run in outages::runs(intervals) {
+        let (Some(first), Some(last)) = (run.first(), run.last()) else { continue };
+        let is_start = is_plain_start(run);
+
+        match kept.last_mut().filter(|before| before.to == first.from) {
+            None if is_start => {}
+            Some(before) if is_start && before.observation.state == ServiceState::Stopped => {
+                before.to = last.to;
+            }
+            Some(_) | None => kept.extend_from_slice(run),
+        }
+    }
+    kept
+}
+
+fn is_plain_start(run: &[Interval]) -> bool {
+    run.iter().all(|interval| match outages::cause_of(interval) {
+        Some(OutageCause::Starting | OutageCause::Update) => true,
+        Some(OutageCause::Waiting(_)) => interval.length_ms() <= START_WAIT_MS,
+        Some(_) | None => false,
+    })
+}

@@ -1,0 +1,171 @@
+//! Task that looks at all agents: once a second, and whenever one begins or ceases to run.
+
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use covey_core::{Node, node::Sighting};
+use covey_os::clock;
+use covey_types::{
+    ClusterId, DurationExt as _, Name, Wall,
+    certificate::Role,
+    event::{EventId, EventKind, EventRecord},
+};
+use tokio::{sync::watch, task::spawn_blocking};
+
+use super::{
+    Availability, files,
+    history::{Note, NoteKind},
+    recorder::Recorder,
+};
+use crate::base::{Base, ticks::Ticks};
+
+/// Interval of the samples at rest, and thus the precision of the start of an outage.
+const INTERVAL: Duration = Duration::from_secs(1);
+/// The pause after a sample is this multiple of its duration, which bounds the share of a CPU.
+const PAUSE_FACTOR: u32 = 100;
+/// Longest pause, since a busy computer stretches the duration of a sample at random.
+const MAX_PAUSE: Duration = Duration::from_secs(1);
+/// Longest time between two samples that counts as observed. Members take over after a longer stall.
+const MAX_GAP: Duration = Duration::from_secs(5);
+/// Greatest difference between the advances of both clocks that is neither a sleep nor a jump.
+const MAX_DRIFT_MS: u64 = 1_000;
+
+/// Result of one look at the node.
+struct Sample {
+    at: Instant,
+    wall: Wall,
+    /// Time that the sample took the event loop.
+    cost: Duration,
+    cluster: ClusterId,
+    present_members: usize,
+    sightings: Vec<(Name, Sighting)>,
+    notes: Vec<(Name, Note)>,
+    latest_event: Option<EventId>,
+}
+
+/// Records until the node stops.
+pub(super) async fn run(base: Base, availability: Availability, mut names: watch::Receiver<u64>) {
+    let mut ticks = Ticks::new(INTERVAL, &base.inputs);
+    let mut previous: Option<Sample> = None;
+    loop {
+        let is_running = tokio::select! {
+            is_running = ticks.next() => is_running,
+            change = names.changed() => change.is_ok(),
+        };
+        if !is_running {
+            return;
+        }
+
+        let recorder = Arc::clone(&availability.recorder);
+        let known_event = previous.as_ref().and_then(|sample| sample.latest_event);
+        let take = move |node: &Node| Sample::take(node, &recorder.lock(), known_event);
+        let Ok(mut sample) = base.requests.read(take).await else { return };
+
+        availability.load(sample.cluster).await;
+        availability.record(&mut sample, previous.as_ref());
+
+        tokio::time::sleep((sample.cost * PAUSE_FACTOR).min(MAX_PAUSE)).await;
+        previous = Some(sample);
+    }
+}
+
+impl Sample {
+    fn take(node: &Node, recorder: &Recorder, known_event: Option<EventId>) -> Self {
+        let at = Instant::now();
+        let wall = clock::wall();
+
+        // No member believes an observer, so its own records would only make its reports differ.
+        let is_believed =
+            node.members().any(|(member, role, _)| member == node.id() && role > Role::Observer);
+        let sightings =
+            if is_believed { node.sightings(|name| recorder.last_host(name)) } else { Vec::new() };
+        let new_events =
+            node.recent_events().rev().take_while(|event| Some(event.id()) != known_event);
+
+        Self {
+            at,
+            wall,
+            cluster: node.cluster(),
+            present_members: node.present(),
+            sightings,
+            notes: new_events.flat_map(|event| notes_of(event)).collect(),
+            latest_event: node.recent_events().next_back().map(|event| event.id()),
+            cost: at.elapsed(),
+        }
+    }
+
+    /// Returns `true` if the computer has slept since `previous`, or its clock was set.
+    fn has_jumped(&self, previous: &Self) -> bool {
+        let expected = previous.wall.0.saturating_add((self.at - previous.at).saturating_millis());
+        self.wall.0.abs_diff(expected) > MAX_DRIFT_MS
+    }
+}
+
+impl Availability {
+    /// Loads the history of `cluster`, at the start and after this node has joined another cluster.
+    async fn load(&self, cluster: ClusterId) {
+        if self.state.lock().cluster == Some(cluster) {
+            return;
+        }
+        let folder = self.folder.clone();
+        let history = spawn_blocking(move || files::load(&folder, cluster)).await;
+
+        self.recorder.lock().interrupt();
+        let mut state = self.state.lock();
+        state.cluster = Some(cluster);
+        state.history = history.unwrap_or_default();
+        self.exchange_due.notify_one();
+    }
+
+    /// Moves the sightings and notes of a sample into the history.
+    fn record(&self, sample: &mut Sample, previous: Option<&Sample>) {
+        let mut state = self.state.lock();
+        let mut recorder = self.recorder.lock();
+
+        let has_jumped = previous.is_some_and(|previous| sample.has_jumped(previous));
+        if has_jumped {
+            state.clock_offset_ms = 0;
+        }
+        if has_jumped || previous.is_none_or(|previous| sample.at - previous.at > MAX_GAP) {
+            recorder.interrupt();
+        }
+        if has_jumped || previous.is_some_and(|it| it.present_members < sample.present_members) {
+            self.exchange_due.notify_one();
+        }
+
+        for (name, note) in sample.notes.drain(..) {
+            state.history.note(&name, note);
+        }
+        let now = Wall(sample.wall.0.saturating_add_signed(state.clock_offset_ms));
+        if now.is_set() {
+            recorder.record(now, std::mem::take(&mut sample.sightings), &mut state.history);
+        }
+    }
+}
+
+/// Returns the note of an event for each agent that it concerns.
+fn notes_of(event: &EventRecord) -> Vec<(Name, Note)> {
+    let at = event.stamp.wall;
+    #[expect(clippy::wildcard_enum_match_arm, reason = "few events explain an outage")]
+    let (name, kind) = match event.payload.base_kind() {
+        EventKind::AgentRemoved { name } => (name, NoteKind::Removed),
+        EventKind::DataRestored { name, node, age_ms } => {
+            (name, NoteKind::Restored { node: *node, taken: Wall(at.0.saturating_sub(*age_ms)) })
+        }
+        EventKind::DataConflicted { name, .. } => {
+            (name, NoteKind::KeptAside { node: event.origin })
+        }
+        // Unless a restore follows an accepted loss, the agent starts with an empty folder.
+        EventKind::StateLost { name, .. } | EventKind::DataLossAccepted { name, .. } => {
+            (name, NoteKind::StateLost)
+        }
+        EventKind::AgentUpdateFailed { name, .. } => (name, NoteKind::RolledBack),
+        _ => return Vec::new(),
+    };
+
+    let mut names = event.payload.repeats().map(|repeats| repeats.names).unwrap_or_default();
+    names.push(name.clone());
+    names.into_iter().map(|name| (name, Note { at, kind })).collect()
+}

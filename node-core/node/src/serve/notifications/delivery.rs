@@ -1,0 +1,94 @@
+//! Delivery of notifications to one destination.
+
+use std::time::Duration;
+
+use covey_host::http_client::{self, HttpClientError};
+use covey_state::settings::{AlertTarget, MailServer};
+use covey_types::secret::{SecretName, SecretValue};
+use hyper::StatusCode;
+use tokio::time::timeout;
+
+use super::{
+    mail::{self, MailError},
+    message::OutgoingMessage,
+};
+use crate::base::requests::RequestQueue;
+
+/// Reason why a destination has not confirmed a notification.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum DeliveryError {
+    /// The server has not answered.
+    #[error(transparent)]
+    Post(#[from] HttpClientError),
+    /// The server rejected the notification.
+    #[error("the server answered with status {0}")]
+    Status(StatusCode),
+    /// The mail server has not confirmed the email.
+    #[error(transparent)]
+    Mail(#[from] MailError),
+    /// This node cannot read the secret with the address or the password.
+    #[error("the stored address or password is missing, or only operators and admins can read it")]
+    Secret,
+    /// The address is no valid URL. The reason is left out, because it may quote a credential.
+    #[error("the address is invalid")]
+    Address,
+    /// The destination did not respond in time.
+    #[error("no answer within {} s", TIMEOUT.as_secs())]
+    TimedOut,
+}
+
+/// Timeout of an attempt; a person may wait for the outcome.
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+/// Sends a notification to a destination.
+pub(crate) async fn deliver(
+    requests: &RequestQueue,
+    target: &AlertTarget,
+    mail_server: &MailServer,
+    message: &OutgoingMessage,
+) -> Result<(), DeliveryError> {
+    let key = ("Idempotency-Key", message.id.as_str());
+    let attempt = async {
+        let url = open(requests, target.secret()).await?;
+        let target = url.map_or_else(|| target.clone(), |url| target.with_url(url.reveal()));
+        match &target {
+            AlertTarget::Webhook(url) => {
+                let headers = [key, ("Content-Type", "application/json")];
+                post(url, &headers, message.to_json().to_string()).await
+            }
+            AlertTarget::Ntfy(url) => {
+                let (priority, tag) = message.level.ntfy_priority_and_tag();
+                let title = message.title_header();
+                let mut headers =
+                    vec![key, ("Title", title.as_str()), ("Priority", priority), ("Tags", tag)];
+                headers.extend(message.link.as_deref().map(|link| ("Click", link)));
+                post(url, &headers, message.body().to_owned()).await
+            }
+            AlertTarget::Mail(address) => {
+                let password = open(requests, mail_server.secret()).await?;
+                let server = password.map(|password| mail_server.with_password(password.reveal()));
+                Ok(mail::send(server.as_ref().unwrap_or(mail_server), address, message).await?)
+            }
+        }
+    };
+    timeout(TIMEOUT, attempt).await.unwrap_or(Err(DeliveryError::TimedOut))
+}
+
+/// Returns the value of `secret`; `None` for a setting that refers to no secret.
+async fn open(
+    requests: &RequestQueue,
+    secret: Option<SecretName>,
+) -> Result<Option<SecretValue>, DeliveryError> {
+    let Some(name) = secret else { return Ok(None) };
+    let result = requests.read(move |node| node.open_secrets(&[name])).await;
+    let mut values = result.ok().and_then(Result::ok).ok_or(DeliveryError::Secret)?;
+    Ok(values.pop().map(|(_, value)| value))
+}
+
+async fn post(url: &str, headers: &[(&str, &str)], body: String) -> Result<(), DeliveryError> {
+    let status = match http_client::post(url, headers, body).await {
+        Err(HttpClientError::Invalid(_)) => return Err(DeliveryError::Address),
+        result => result?,
+    };
+    if status.is_success() { Ok(()) } else { Err(DeliveryError::Status(status)) }
+}

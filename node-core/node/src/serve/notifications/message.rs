@@ -1,0 +1,187 @@
+//! Notifications in the form in which they leave the node.
+
+use base64::{Engine as _, engine::general_purpose::STANDARD};
+use covey_core::{
+    Node,
+    problems::{NotificationContent, ProblemKey, ProblemSeverity},
+};
+use covey_state::questions::QuestionView;
+use covey_types::{Wall, alert::Subject};
+use serde_json::{Value, json};
+
+use super::panels::PairedPanels;
+
+/// Maximum length of a title or a body in bytes: ntfy refuses longer titles.
+const MAX_TEXT_BYTES: usize = 1_024;
+
+/// Message about a problem or a question, or a test.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct OutgoingMessage {
+    /// Id that all attempts share, also those of other nodes.
+    pub(super) id: String,
+    pub(super) level: MessageLevel,
+    /// Sentence for people.
+    pub(super) text: String,
+    /// Cause and consequence; may be empty.
+    detail: String,
+    /// Address of the matching page of a paired panel.
+    pub(super) link: Option<String>,
+    problem: Option<ProblemKey>,
+    /// Name of the problem's subject.
+    subject: Option<String>,
+}
+
+/// Urgency of a notification.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum MessageLevel {
+    Critical,
+    Warning,
+    Ended,
+    Question,
+    Info,
+}
+
+impl MessageLevel {
+    /// Returns the priority and the tag for ntfy.
+    pub(super) fn ntfy_priority_and_tag(self) -> (&'static str, &'static str) {
+        match self {
+            Self::Critical => ("urgent", "rotating_light"),
+            Self::Warning => ("high", "warning"),
+            Self::Question => ("high", "question"),
+            Self::Ended | Self::Info => ("default", "information_source"),
+        }
+    }
+
+    fn name(self) -> &'static str {
+        match self {
+            Self::Critical => "critical",
+            Self::Warning => "warning",
+            Self::Ended => "ended",
+            Self::Question => "question",
+            Self::Info => "info",
+        }
+    }
+}
+
+impl OutgoingMessage {
+    /// Creates the message with this content; `None` for a question that is not among `questions`.
+    pub(super) fn from_content(
+        content: &NotificationContent,
+        node: &Node,
+        questions: &[QuestionView],
+        panels: &PairedPanels,
+    ) -> Option<Self> {
+        let about = |key: &ProblemKey, message: Self| {
+            let ProblemKey { rule, subject } = key;
+            Self {
+                id: format!("{}/{}/{subject}/{}", node.cluster(), rule.name(), message.id),
+                link: panels.home_link(),
+                problem: Some(key.clone()),
+                subject: Some(node.subject_name(subject)),
+                ..message
+            }
+        };
+
+        Some(match content {
+            NotificationContent::Problem { key, episode, problem } => {
+                let is_critical = problem.severity == ProblemSeverity::Critical;
+                let level =
+                    if is_critical { MessageLevel::Critical } else { MessageLevel::Warning };
+                about(
+                    key,
+                    Self::new(format!("{episode}/open"), level, &problem.text, &problem.detail),
+                )
+            }
+            NotificationContent::Ending { key, episode, text, was } => {
+                let detail = format!("The problem was: {was}");
+                about(
+                    key,
+                    Self::new(format!("{episode}/ended"), MessageLevel::Ended, text, &detail),
+                )
+            }
+            NotificationContent::Question { id, .. } => {
+                Self::question(questions.iter().find(|question| question.id == *id)?, node, panels)
+            }
+            NotificationContent::Missed { since } => Self::new(
+                format!("missed/{}", since.0),
+                MessageLevel::Info,
+                "Notifications from Covey arrive again",
+                "You may have missed some. The page Activity shows what happened.",
+            ),
+        })
+    }
+
+    /// Creates a test notification from the node called `name`.
+    pub(crate) fn test(now: Wall, name: &str) -> Self {
+        Self::new(format!("test/{}", now.0), MessageLevel::Info, &format!("Test from {name}"), "")
+    }
+
+    /// Returns the text below the title, which is never empty.
+    pub(super) fn body(&self) -> &str {
+        if self.detail.is_empty() { &self.text } else { &self.detail }
+    }
+
+    /// Returns the sentence as the value of an HTTP header, if necessary encoded as in RFC 2047.
+    pub(super) fn title_header(&self) -> String {
+        if self.text.is_ascii() {
+            return self.text.clone();
+        }
+        format!("=?UTF-8?B?{}?=", STANDARD.encode(&self.text))
+    }
+
+    /// Returns the body for webhooks.
+    pub(super) fn to_json(&self) -> Value {
+        let problem = self.problem.as_ref();
+        json!({
+            "id": self.id,
+            "level": self.level.name(),
+            "text": self.text,
+            "detail": self.detail,
+            "link": self.link,
+            "rule": problem.map(|key| key.rule.name()),
+            "subject_kind": problem.map(|key| key.subject.kind()),
+            "subject": self.subject,
+        })
+    }
+
+    /// Leaves out the details of the question, such as the arguments of a tool: they may be private.
+    fn question(question: &QuestionView, node: &Node, panels: &PairedPanels) -> Self {
+        let asker = match (question.session, &question.agent) {
+            (Some(session), _) => format!("in session {session}"),
+            (None, Some(agent)) => format!("by {agent}"),
+            (None, None) => {
+                format!("on {}", node.subject_name(&Subject::Node(question.by)))
+            }
+        };
+        let computer = question.node.map(|id| node.subject_name(&Subject::Node(id)));
+        let place = computer.map(|name| format!(" on {name}")).unwrap_or_default();
+        let detail = format!("Asked {asker}. Open Covey{place} to answer.");
+
+        let id = format!("question/{}/{}", question.id, question.at.0);
+        let message = Self::new(id, MessageLevel::Question, &question.text, &detail);
+        Self { link: panels.question_link(question, |member| node.role_of(member)), ..message }
+    }
+
+    fn new(id: String, level: MessageLevel, text: &str, detail: &str) -> Self {
+        // Names and reasons come from other nodes, and a line break would add a header to an email.
+        let [text, detail] = [text, detail].map(|text| {
+            let mut line = text.replace(char::is_control, " ");
+            line.truncate(line.floor_char_boundary(MAX_TEXT_BYTES));
+            line
+        });
+        Self { id, level, text, detail, link: None, problem: None, subject: None }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_name_makes_one_valid_header() {
+        let title = |name| OutgoingMessage::test(Wall(1), name).title_header();
+
+        assert_eq!(title("attic\nBcc: ann"), "Test from attic Bcc: ann");
+        assert_eq!(title("Büro"), "=?UTF-8?B?VGVzdCBmcm9tIELDvHJv?=");
+    }
+}

@@ -1,0 +1,137 @@
+//! Links to the panels with which devices are paired. Only a node itself knows its devices.
+
+use std::{cmp::Reverse, time::Duration};
+
+use covey_state::questions::QuestionView;
+use covey_types::{NodeId, agent::Port, certificate::Role};
+use serde::{Deserialize, Serialize};
+use tokio::task::spawn_blocking;
+
+use crate::{
+    rpc::{NodeRpc, PeerQuery},
+    serve::https::{DeviceRole, Devices, panel_host},
+};
+
+/// Query for the highest role among the paired devices of a node.
+#[derive(Debug, Serialize, Deserialize)]
+struct PairedRoleQuery;
+
+impl PeerQuery for PairedRoleQuery {
+    const NAME: &'static str = "paired_role";
+    const ROLE: Role = Role::Worker;
+    /// Short, because a notification waits for the response, and is useful without a link.
+    const TIMEOUT: Duration = Duration::from_secs(2);
+    type Response = Option<DeviceRole>;
+}
+
+/// Reachable members with a paired device, the highest role first.
+#[derive(Debug)]
+pub(super) struct PairedPanels(Vec<PairedPanel>);
+
+#[derive(Debug)]
+struct PairedPanel {
+    node: NodeId,
+    role: DeviceRole,
+}
+
+/// Answers the queries of the sender.
+pub(super) fn register(rpc: &NodeRpc, devices: Devices) {
+    rpc.register(move |_, PairedRoleQuery| {
+        let devices = devices.clone();
+        async move {
+            let keys = spawn_blocking(move || devices.keys.list()).await.ok()?.ok()?;
+            Some(keys.iter().map(|key| key.scope).max())
+        }
+    });
+}
+
+impl PairedPanels {
+    /// Asks this node and its peers.
+    pub(super) async fn find(me: NodeId, rpc: &NodeRpc) -> Self {
+        let nodes: Vec<NodeId> = rpc.peers().into_iter().chain([me]).collect();
+        let responses = rpc.query_all(&nodes, &PairedRoleQuery).await.into_iter();
+
+        let mut panels: Vec<PairedPanel> =
+            responses.filter_map(|(node, role)| Some(PairedPanel { node, role: role?? })).collect();
+        panels.sort_by_key(|panel| (Reverse(panel.role), panel.node));
+        Self(panels)
+    }
+
+    /// Returns the address of the page Home.
+    pub(super) fn home_link(&self) -> Option<String> {
+        Some(self.0.first()?.link(""))
+    }
+
+    /// Returns the address of a question, on a computer whose user may answer it.
+    pub(super) fn question_link(
+        &self,
+        question: &QuestionView,
+        role_of: impl Fn(NodeId) -> Option<Role>,
+    ) -> Option<String> {
+        let panel = self.0.iter().find(|panel| {
+            question.node.is_none_or(|addressee| addressee == panel.node)
+                && role_of(panel.node) >= Some(question.role)
+        })?;
+
+        Some(panel.link(&match question.session {
+            Some(session) => format!("sessions/{session}"),
+            None => format!("sessions?question={}", question.id),
+        }))
+    }
+}
+
+impl PairedPanel {
+    fn link(&self, place: &str) -> String {
+        format!("https://{}:{}/#/{place}", panel_host(self.node), Port::HTTPS)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_state::questions::{AnswerForm, QuestionState};
+    use covey_types::Wall;
+
+    use super::*;
+
+    #[test]
+    fn question_links_to_a_panel_that_may_answer_it() {
+        let [worker, operator, unpaired] = [1, 2, 3].map(|byte| NodeId([byte; 32]));
+        let panel = |node| PairedPanel { node, role: DeviceRole::Responder };
+        let panels = PairedPanels(vec![panel(worker), panel(operator)]);
+        let link = |role, node, session| {
+            let question = QuestionView {
+                id: 7,
+                text: "Deploy?".to_owned(),
+                form: AnswerForm::Approval,
+                agent: None,
+                by: worker,
+                at: Wall(1),
+                deadline: Wall(2),
+                role,
+                node,
+                default: None,
+                state: QuestionState::Open,
+                answer: None,
+                answered_by: None,
+                answered_on: None,
+                details: None,
+                link: None,
+                session,
+            };
+            panels.question_link(&question, |member| {
+                Some(if member == worker { Role::Worker } else { Role::Operator })
+            })
+        };
+        let page = |node, rest: &str| format!("https://{}:4704/#/sessions{rest}", panel_host(node));
+
+        assert_eq!(link(Role::Worker, None, None), Some(page(worker, "?question=7")));
+        assert_eq!(link(Role::Operator, None, Some(3)), Some(page(operator, "/3")));
+        assert_eq!(link(Role::Worker, Some(operator), Some(3)), Some(page(operator, "/3")));
+        assert_eq!(link(Role::Worker, Some(unpaired), None), None);
+    }
+
+    #[test]
+    fn query_matches_the_corpus() {
+        crate::rpc::check_corpus::<PairedRoleQuery>();
+    }
+}

@@ -1,0 +1,79 @@
+//! Answers that a round needs before its protocol may continue: a quorum of the voters, and a person
+//! if people are asked (K8).
+//!
+//! The voters are all participants except the advisers, whose answers are shown but not counted.
+
+use crate::sessions::{Participant, ParticipantState, Session, SessionEnd};
+
+/// Participation in the current round.
+pub(super) enum Turnout {
+    /// Enough participants have answered.
+    Reached,
+    /// The missing answers may still arrive.
+    Pending,
+    /// The missing answers cannot arrive any more.
+    Missed(SessionEnd),
+}
+
+impl Session {
+    pub(super) fn turnout(&self) -> Turnout {
+        if !self.has_person_in(ParticipantState::Answered) {
+            if self.has_person_in(ParticipantState::Awaited) {
+                return Turnout::Pending;
+            }
+            if self.has_person_in(ParticipantState::Failed) {
+                return Turnout::Missed(SessionEnd::Unanswered);
+            }
+        }
+
+        // A round may ask fewer participants than the quorum; it then needs all that were asked.
+        let asked =
+            self.count_voters(|voter| voter.answered || voter.state != ParticipantState::Idle);
+        if self.answered() >= self.quorum().min(asked) {
+            return Turnout::Reached;
+        }
+        if self.awaited_voters().is_empty() {
+            return Turnout::Missed(SessionEnd::NoQuorum {
+                have: self.answered(),
+                need: self.quorum(),
+            });
+        }
+        Turnout::Pending
+    }
+
+    /// Returns the indices of the voters that may still answer in this round.
+    pub(super) fn awaited_voters(&self) -> Vec<usize> {
+        let awaited = self.voters().filter(|(_, voter)| voter.state == ParticipantState::Awaited);
+        awaited.map(|(index, _)| index).collect()
+    }
+
+    pub(super) fn has_person_in(&self, state: ParticipantState) -> bool {
+        let mut participants = self.participants.iter();
+        participants.any(|participant| {
+            participant.state == state && self.plan.is_person(&participant.agent)
+        })
+    }
+
+    pub(super) fn voter_count(&self) -> u32 {
+        self.count_voters(|_| true)
+    }
+
+    /// Returns the number of voters that must respond for a result.
+    pub(super) fn quorum(&self) -> u32 {
+        let percent = u32::from(self.plan.quorum_percent.unwrap_or_default());
+        (self.voter_count() * percent).div_ceil(100)
+    }
+
+    /// Returns the number of voters that have answered in any round.
+    pub(super) fn answered(&self) -> u32 {
+        self.count_voters(|voter| voter.answered)
+    }
+
+    fn count_voters(&self, predicate: impl Fn(&Participant) -> bool) -> u32 {
+        self.voters().map(|(_, voter)| u32::from(predicate(voter))).sum()
+    }
+
+    fn voters(&self) -> impl Iterator<Item = (usize, &Participant)> {
+        self.participants.iter().enumerate().filter(|(index, _)| !self.run.is_adviser(*index))
+    }
+}

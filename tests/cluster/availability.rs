@@ -1,0 +1,150 @@
+//! Reported outages, compared with a client that requests a page ten times a second.
+
+use std::{
+    sync::atomic::{AtomicBool, Ordering},
+    thread,
+    time::{Duration, Instant},
+};
+
+use covey_cluster::{
+    Address, Cluster, Node, StopOnDrop, TestAgent,
+    api::{AgentAvailability, GetAvailability, Outage, OutageData, Witness},
+    await_ok, hold, named, site,
+};
+
+const AGENT: &str = "photos";
+/// Promised precision of the duration of an outage.
+const TOLERANCE: Duration = Duration::from_secs(5);
+
+#[test]
+fn power_loss_lasts_as_long_as_a_client_sees_and_all_computers_agree() {
+    let Some(mut cluster) = cluster_with(site(AGENT)) else { return };
+
+    let outage = probed_outage(&mut cluster, cut_power);
+    assert_eq!(outage.cause, format!("{} went offline", cluster.nodes[0].name()));
+    assert!(outage.action.starts_with("Covey moved it to"), "{outage:?}");
+    await_agreement(&cluster, &outage);
+
+    cluster.nodes[0].plug();
+    cluster.nodes[0].start();
+    await_agreement(&cluster, &outage);
+}
+
+mod variants {
+    use super::*;
+
+    #[test]
+    fn power_loss_with_data_names_the_time_of_the_snapshot() {
+        let Some(mut cluster) = cluster_with(site(AGENT).keep_data()) else { return };
+
+        let outage = probed_outage(&mut cluster, cut_power);
+        let Some(OutageData::Missing { after }) = outage.data else { panic!("{outage:?}") };
+        assert!(after < outage.from + TOLERANCE, "{outage:?}");
+    }
+
+    #[test]
+    fn crash_of_the_node() {
+        let Some(mut cluster) = cluster_with(site(AGENT).keep_data()) else { return };
+
+        let outage = probed_outage(&mut cluster, Node::kill);
+        await_agreement(&cluster, &outage);
+    }
+
+    #[test]
+    fn pulled_cable_stays_an_outage_after_the_host_returns() {
+        let Some(mut cluster) = cluster_with(site(AGENT).keep_data()) else { return };
+
+        let outage = probed_outage(&mut cluster, |host| host.unplug());
+        cluster.nodes[0].plug();
+        await_agreement(&cluster, &outage);
+    }
+
+    #[test]
+    fn freeze_stays_an_outage_after_the_host_returns() {
+        let Some(mut cluster) = cluster_with(site(AGENT).keep_data()) else { return };
+
+        let outage = probed_outage(&mut cluster, |host| host.freeze());
+        cluster.nodes[0].thaw();
+        await_agreement(&cluster, &outage);
+    }
+}
+
+fn cut_power(host: &mut Node) {
+    host.unplug();
+    host.kill();
+}
+
+/// Starts three nodes, and a service on the first that another node can take over.
+fn cluster_with(service: TestAgent) -> Option<Cluster> {
+    let cluster = Cluster::with_router(3)?;
+    cluster.nodes.iter().for_each(|node| node.await_witness(Witness::Router));
+    cluster.serve(service);
+
+    for node in &cluster.nodes {
+        await_ok("the service is recorded as up, and can fail over", || {
+            let report = availability(node);
+            let is_ready = report.day.up_ms > 3_000 && node.agent(AGENT).takeover.is_some();
+            if is_ready { Ok(()) } else { Err(report.day) }
+        });
+    }
+    Some(cluster)
+}
+
+fn availability(node: &Node) -> AgentAvailability {
+    node.request(&GetAvailability { name: Some(named(AGENT)), span_s: None }).agents.remove(0)
+}
+
+fn duration(outage: &Outage) -> Duration {
+    outage.to.since(outage.from)
+}
+
+/// Applies a fault to the host, and returns the outage after comparing it with the client's.
+fn probed_outage(cluster: &mut Cluster, fault: fn(&mut Node)) -> Outage {
+    let [host, client, _] = &mut *cluster.nodes else { panic!("three nodes") };
+    let address = Address::of(client, AGENT);
+    let old_page = client.await_page(AGENT);
+    let is_over = AtomicBool::new(false);
+
+    let probed = thread::scope(|scope| {
+        let _stop = StopOnDrop(&is_over);
+        let probe = scope.spawn(|| probe(&address, &old_page, &is_over));
+        fault(host);
+        probe.join().unwrap()
+    });
+
+    let outage = await_ok("the report has the outage that the client saw", || {
+        let outages = availability(client).outages;
+        let agrees = |it: &&Outage| !it.is_ongoing && duration(it).abs_diff(probed) <= TOLERANCE;
+        outages.iter().find(agrees).cloned().ok_or_else(|| format!("{probed:?}: {outages:?}"))
+    });
+    println!("the client saw {probed:?}, and Covey reports {:?}", duration(&outage));
+    outage
+}
+
+/// Returns the time from the last page of the old host to the first page of another.
+fn probe(address: &Address, old_page: &str, is_over: &AtomicBool) -> Duration {
+    let mut last_answer = Instant::now();
+    let deadline = last_answer + Duration::from_mins(3);
+
+    while Instant::now() < deadline && !is_over.load(Ordering::Relaxed) {
+        match address.get() {
+            Ok((200, page)) if page == old_page => last_answer = Instant::now(),
+            Ok((200, _)) => return last_answer.elapsed(),
+            Ok(_) | Err(_) => {}
+        }
+        hold(Duration::from_millis(100));
+    }
+    panic!("no other computer serves the page");
+}
+
+/// Waits until all running nodes list the same outages, and `outage` among them.
+fn await_agreement(cluster: &Cluster, outage: &Outage) {
+    let is_same = |other: &Outage| {
+        other.cause == outage.cause && duration(other).abs_diff(duration(outage)) <= TOLERANCE
+    };
+    await_ok("all computers list the same outages", || {
+        let lists: Vec<_> = cluster.running().map(|node| availability(node).outages).collect();
+        let agrees = lists.iter().all(|list| *list == lists[0] && list.iter().any(is_same));
+        if agrees { Ok(()) } else { Err(lists) }
+    });
+}
