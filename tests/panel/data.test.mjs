@@ -70,7 +70,7 @@ test("page of a stack offers to send the files edited at home", async () => {
     node.stub("data.send");
     await go(`#/agents/${name}`);
 
-    const card = page.getByRole("region", { name: "Original folders" });
+    const card = page.getByRole("region", { name: "Problems" });
     await card.getByRole("button", { name: remedy.label }).click();
     await page.getByText(remedy.warning).waitFor();
     await page.getByRole("button", { name: remedy.label }).last().click();

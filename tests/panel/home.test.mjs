@@ -21,6 +21,10 @@ function keepSite(node) {
 test("computer shows where its agents would go, and the age of their snapshots", async () => {
   await replay("three", {}, async ({ page, node }) => {
     keepSite(node);
+    await findChip(page, "echo-0").waitFor({ state: "detached" });
+    await findCard(page, "calm-lynx")
+      .getByText("Ready to take over 1 agent")
+      .click();
     await findChip(findCard(page, "calm-lynx"), "site", "Ready to take over")
       .getByText("snapshot 2 h old")
       .waitFor();
@@ -46,10 +50,10 @@ test("agent is moved by dragging and by keyboard, after a confirmation", async (
     await findChip(page, "echo-0").waitFor({ state: "detached" });
     await chip.dragTo(findCard(page, "amber-otter"));
     await confirm.click();
-    await page.getByText("site can run on amber-otter").waitFor();
+    await page.getByText("Moving site to amber-otter").waitFor();
     await chip.getByRole("button", { name: "Move site" }).press("Enter");
     await confirm.press("Enter");
-    await page.getByText("site can run on calm-lynx").waitFor();
+    await page.getByText("Moving site to calm-lynx").waitFor();
 
     const targets = node.requestsOf("agent.move").map(({ to }) => to);
     assert.deepEqual(targets, [nodeId(0), nodeId(2)]);
@@ -90,4 +94,17 @@ test("move leaves a ghost and a story, and a sleeping computer can be woken", as
       await page.getByText("Wake-up signal sent to brisk-heron").waitFor();
     },
   );
+});
+
+test("address for phones is whole on the screen of a phone", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    const [port] = node.row("agents", "site").ports;
+    node.patch("agents", "site", { ports: [{ ...port, reach: "lan" }] });
+    await page.setViewportSize({ width: 390, height: 844 });
+
+    await go("#/agents/site");
+
+    const link = page.getByRole("link", { name: "site.local:4703" });
+    assert.ok(await link.evaluate((it) => it.scrollWidth <= it.clientWidth));
+  });
 });

@@ -3,7 +3,7 @@
 import { test } from "node:test";
 
 import { expect } from "./support/expect.mjs";
-import { fill, press } from "./support/forms.mjs";
+import { chooseProgram, fill, press } from "./support/forms.mjs";
 import { setUpPanel } from "./support/harness.mjs";
 
 const { replay } = setUpPanel();
@@ -52,7 +52,7 @@ test("late start of an auction does not close the same dialog, opened again", as
     const [{ auction }] = node.replyTo("auction.list");
     node.stub("auction.create", { auction });
     const release = await holdBack(page, "auction.create");
-    await go("#/auctions?do=start");
+    await go("#/auctions?view=ledger&do=start");
     await fill(page, "What do you sell?", "a chair");
     await press(page, "Start auction");
     await press(page, "Close");
@@ -62,7 +62,7 @@ test("late start of an auction does not close the same dialog, opened again", as
     release();
 
     await page.getByText("Auction started").waitFor();
-    await expect(page).toHaveURL(/#\/auctions$/);
+    await expect(page).toHaveURL(/#\/auctions\?view=ledger$/);
     await expect(page.getByLabel("What do you sell?")).toHaveValue("a table");
   });
 });
@@ -114,6 +114,6 @@ async function holdBack(page, command) {
 
 async function fillAgentForm(page, name) {
   await page.keyboard.press("n");
-  await page.getByRole("dialog").getByText("Echo", { exact: true }).click();
+  await chooseProgram(page);
   await fill(page, "Name", name);
 }

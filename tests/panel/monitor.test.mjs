@@ -1,18 +1,18 @@
-// Tests charts, tables of metrics and alerts on recorded nodes.
+// Tests charts, tables of metrics and problems on recorded nodes.
 
 import assert from "node:assert/strict";
 import { readFile } from "node:fs/promises";
 import { test } from "node:test";
 
-import { nodeId } from "./replay/generate.mjs";
+import { dropHistoryCopies } from "./replay/generate.mjs";
 import { eventually, expect } from "./support/expect.mjs";
 import { setUpPanel, waitUntilSettled } from "./support/harness.mjs";
 
 const { replay } = setUpPanel();
-const HOUR_MS = 3_600_000;
 
 test("table of the load names an unreachable computer, and is exported", async () => {
-  await replay("trouble", {}, async ({ page, go }) => {
+  await replay("trouble", {}, async ({ page, node, go }) => {
+    dropHistoryCopies(node);
     await go("#/load?tab=charts");
     await page.getByRole("heading", { name: "Load" }).waitFor();
     await page.keyboard.press("Shift+T");
@@ -29,48 +29,52 @@ test("table of the load names an unreachable computer, and is exported", async (
   });
 });
 
-test("alert is acknowledged and silenced, and no longer counts", async () => {
-  await replay("trouble", {}, async ({ page, node, go }) => {
-    const { id, rule, subject } = node
-      .rows("alerts")
-      .find((alert) => alert.rule === "node_lost" && alert.state === "active");
-    const patchAlert = (fields) => () => node.patch("alerts", id, fields);
-    const by = nodeId(0);
+test("problem has the same words on Home and on its agent's page, and is dismissed there", async () => {
+  await replay("home", {}, async ({ page, node, go }) => {
+    const problem = node
+      .row("status")
+      .problems.find(({ kind }) => kind === "agent_failed");
+    const { rule, subject, text, detail } = problem;
+    const setProblem = (fields) => () =>
+      node.patch("status", "status", { problems: [{ ...problem, ...fields }] });
     node.stub(
-      "alert.acknowledge",
-      patchAlert({
-        state: "acknowledged",
-        acknowledged: { by, at: Date.now() },
-      }),
+      "problem.dismiss",
+      setProblem({ dismissed: true, severity: "notice" }),
     );
-    node.stub(
-      "alert.mute",
-      patchAlert({ muted: { by, until: Date.now() + HOUR_MS } }),
+    node.stub("problem.restore", setProblem({}));
+    await go("#/");
+    await expect(page.getByRole("region", { name: "Health" })).toContainText(
+      `${text} ${detail}`,
     );
-    node.stub("alert.unmute", patchAlert({ muted: null }));
-    const findNavigationLink = (count) =>
-      page.getByRole("link", {
-        name: new RegExp(`Load.*\\b${count} alert`, "s"),
-      });
-    await go("#/load");
-    await page.getByRole("link", { name: "View 2 active alerts" }).click();
-    const list = page.getByRole("list", { name: "Active alerts" });
-    const alertItem = list.getByRole("listitem").filter({ hasText: "Offline" });
-    await findNavigationLink(2).waitFor();
-    await alertItem.getByRole("button", { name: "Acknowledge" }).click();
-    await alertItem.getByText("acknowledged by amber-otter").waitFor();
-    await findNavigationLink(1).waitFor();
 
-    await alertItem.getByRole("button", { name: "Silence for 1 hour" }).click();
-    await alertItem.getByText(/silenced for/).waitFor();
-    await alertItem.getByRole("button", { name: "End silence" }).click();
-    await alertItem
-      .getByRole("button", { name: "Silence for 1 hour" })
-      .waitFor();
-    assert.deepEqual(node.requestsOf("alert.acknowledge"), [{ rule, subject }]);
-    assert.deepEqual(node.requestsOf("alert.mute"), [
-      { rule, subject, duration_ms: HOUR_MS },
+    await go(`#/agents/${subject.agent}`);
+    const card = page.getByRole("region", { name: "Problems" });
+    const dismiss = card.getByRole("button", { name: "Dismiss", exact: true });
+    await expect(card).toContainText(`${text} ${detail}`);
+    await dismiss.click();
+    await expect(card.getByRole("listitem")).toHaveCount(0);
+
+    await card.getByRole("button", { name: "Show 1 dismissed" }).click();
+    await card.getByRole("button", { name: "Show again" }).click();
+    await dismiss.waitFor();
+    assert.deepEqual(node.requestsOf("problem.dismiss"), [
+      { rule, subject, always: false },
     ]);
+  });
+});
+
+test("computer that is off keeps its charts, and says where they end", async () => {
+  await replay("three", {}, async ({ page, node, go }) => {
+    const [computer] = node.replyTo("metrics.load").computers;
+    Object.assign(computer, { answered: false, copy_until: Date.now() });
+
+    for (const place of ["#/load", `#/computers/${computer.node}`]) {
+      await go(place);
+      await page.getByText(/^Offline\. History until /).waitFor();
+      await page
+        .getByRole("table", { name: `What kept ${computer.name} busy` })
+        .waitFor();
+    }
   });
 });
 

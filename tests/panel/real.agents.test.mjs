@@ -5,8 +5,8 @@ import { test } from "node:test";
 
 import { dropScript, dropText } from "./support/drop.mjs";
 import { expect } from "./support/expect.mjs";
+import { chooseProgram } from "./support/forms.mjs";
 import { expectAccessible, setUpPanel } from "./support/harness.mjs";
-import { PROGRAM } from "./support/program.mjs";
 import { findAgent, join } from "./support/seed.mjs";
 
 const EXAMPLES = new URL("../../examples/import/", import.meta.url).pathname;
@@ -31,9 +31,8 @@ test("program answers, shows its crash, and survives the loss of its computer", 
         .getByRole("button", { name: "Start an agent" })
         .first()
         .click();
-      await page.getByText("Python", { exact: true }).click();
+      await chooseProgram(page);
       await page.getByLabel("Name").fill("greeter");
-      await page.getByLabel("agent.py").fill(PROGRAM);
       await page.getByText("Placement", { exact: true }).click();
       await page.getByLabel("Required labels").fill("floor=upper");
       await page.getByRole("button", { name: "Start greeter" }).click();
@@ -68,6 +67,26 @@ test("program answers, shows its crash, and survives the loss of its computer", 
       await rowOf("Up").waitFor();
     },
   );
+});
+
+test("edit that crashes the program reports its rollback, and dates the traceback", async () => {
+  await real({}, async ({ page, node, go }) => {
+    const script = `python3 -c "int('$PAGE_SIZE')" && exec sleep 900`;
+    await node.covey(
+      ...["start", "notes", "--env", "PAGE_SIZE=10"],
+      ...["--", "sh", "-c", script],
+    );
+    const notices = page.getByRole("list", { name: "Notices" });
+
+    await go("#/agents/notes?tab=settings");
+    await page.getByRole("button", { name: "Edit", exact: true }).click();
+    await page.getByLabel("Value", { exact: true }).fill("ten");
+    await page.getByRole("button", { name: "Apply 1 change" }).click();
+
+    await expect(notices).toHaveText(/failed and was rolled back.*ValueError/s);
+    await expect(notices).not.toContainText("Edited");
+    await expect(page.locator("main .exit time")).toBeVisible();
+  });
 });
 
 // Containers are started from a dropped compose file in `tests/cluster/panel.rs`, which has an engine.

@@ -62,9 +62,10 @@ test("deleted file comes back the next day, and a new cluster continues from an 
     await page.getByText("open a snapshot from before that happened").waitFor();
     await page.locator("[data-status=earlier]").first().waitFor();
     setClock("+24h");
-    await page.getByLabel("Open the snapshot").last().click();
+    await page.getByRole("button", { name: "Find a deleted file…" }).click();
     await page
-      .getByRole("row", { name: /todo\.txt/ })
+      .getByRole("listitem")
+      .filter({ hasText: /todo\.txt\s+last in the snapshot/ })
       .getByRole("button", { name: "Restore…" })
       .click();
     await page.getByRole("button", { name: "Restore todo.txt" }).click();

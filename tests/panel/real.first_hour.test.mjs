@@ -50,6 +50,10 @@ test("six clicks lead to a web service that survives the loss of its computer", 
       await findCard(page, "studio").waitFor();
       await click(findButton("Web service"));
       await page.getByRole("region", { name: "Files" }).waitFor();
+      assert.equal(
+        await page.getByRole("dialog").getByRole("textbox").count(),
+        3,
+      );
       await dropText(page, "hello.py", program);
       await click(findButton("Start hello"));
       const waitUntilRunning = (nodeName) =>
@@ -75,7 +79,7 @@ test("six clicks lead to a web service that survives the loss of its computer", 
         findCard(page, "kitchen"),
       ];
       await findChip(lost, "hello").waitFor();
-      await findChip(survivor, "hello", "Ready to take over").waitFor();
+      await survivor.getByText("Ready to take over 1 agent").waitFor();
       const newTab = page.context().waitForEvent("page");
       await click(lost.getByRole("link", { name: "Open hello" }));
       const tab = await newTab;

@@ -1,43 +1,51 @@
-// Tests an auction on two real nodes, from its form to the ledger.
+// Tests a reservation and its auction on two real nodes, with the defaults.
 
+import assert from "node:assert/strict";
 import { test } from "node:test";
 
-import { expect } from "./support/expect.mjs";
-import { readCells } from "./support/forms.mjs";
 import { go, setUpPanel } from "./support/harness.mjs";
 
 const { real } = setUpPanel();
 
-test("newcomer sells something, and the other computer shows the payment", async () => {
+const press = (page, name) =>
+  page.getByRole("button", { name, exact: true }).click();
+
+test("computer is reserved at once, contested, defended from a narrow window, and given up", async () => {
   await real({ nodes: 2 }, async ({ page, node, other, openWindow }) => {
     await go(page, "#/auctions");
-    await page.getByRole("button", { name: "Start an auction" }).click();
-    await page.getByLabel("What do you sell?").fill("a bicycle");
-    await page.getByRole("button", { name: "Start auction" }).click();
-    await page.getByRole("button", { name: "Add a sample bidder" }).click();
-    await page.getByRole("button", { name: "Get 100 credits" }).click();
-    await page.getByText("sample-bidder has 100 credits.").waitFor();
-    await page.getByLabel("Your bid").fill("30");
-    await page.getByRole("button", { name: "Bid", exact: true }).click();
-    await page.getByText("sample-bidder leads with 30 credits.").waitFor();
-    await page.getByRole("button", { name: "Close now…" }).click();
-    await page.getByRole("button", { name: "Close auction" }).click();
+    await press(page, "Reserve a computer");
+    const form = page.getByRole("dialog");
+    await form.getByRole("combobox").selectOption(other.id);
+    await press(form, "Reserve");
+    await page.getByText(`${other.name} is yours until`).waitFor();
 
-    await page
-      .getByText("sample-bidder won with the highest bid, and pays 30 credits.")
+    const rival = await openWindow(other);
+    await rival.go("#/");
+    await rival.page.getByText(`reserved for ${node.name}`).waitFor();
+    await rival.go(`#/computers/${other.id}`);
+    await press(rival.page, "Reserve…");
+    await press(rival.page, "Bid for it");
+    await rival.page.getByText("You lead with 3 credits.").waitFor();
+
+    await page.setViewportSize({ width: 390, height: 800 });
+    await press(page, "Bid…");
+    await page.getByLabel("Your bid").fill("100");
+    const field = await page.getByLabel("Your bid").boundingBox();
+    const chart = await page
+      .getByRole("heading", { name: "Price over time" })
+      .boundingBox();
+    assert.ok(field.y < chart.y, "the form stands above the chart");
+    await press(page, "Bid");
+    await rival.page
+      .getByText(`${node.name} leads with 100 credits.`)
       .waitFor();
-    await expect
-      .poll(() => readCells(page.getByRole("table", { name: "Price" })))
-      .toEqual([
-        ["Highest bid, by sample-bidder", "30"],
-        ["Price", "30"],
-      ]);
 
-    const otherWindow = await openWindow(other);
-    await otherWindow.go("#/auctions?view=ledger");
-    const accounts = otherWindow.page.getByRole("grid", { name: "Accounts" });
-    await expect
-      .poll(async () => Object.fromEntries(await readCells(accounts)))
-      .toEqual({ [node.name]: "30", "sample-bidder": "70" });
+    await go(page, "#/auctions");
+    await press(page, "Give up…");
+    await press(page, "Give up reservation");
+    await page
+      .getByText(`is reserved for ${other.name} from`)
+      .first()
+      .waitFor();
   });
 });

@@ -37,6 +37,7 @@ test("session shows its result, tally and conversation, and is exported and repl
     await expect(turns).toHaveCount(3);
     await turns.getByText("scout did not answer in time").waitFor();
 
+    await sheet.getByText("Details", { exact: true }).click();
     const download = page.waitForEvent("download");
     await sheet.getByRole("button", { name: "Export" }).click();
     const fileText = await readFile(await (await download).path(), "utf8");
@@ -71,10 +72,26 @@ test("participants are searched among many agents", async () => {
   });
 });
 
-test("page without sessions explains the protocols", async () => {
+test("page without sessions leads with three uses, and has the protocols one level down", async () => {
   await replay("alone", {}, async ({ page, go }) => {
     await go("#/sessions");
-    await page.getByText("No sessions yet").waitFor();
-    await page.getByRole("button", { name: "Call for offers" }).waitFor();
+    const uses = page
+      .getByRole("main")
+      .getByRole("listitem")
+      .getByRole("button");
+    await expect(uses).toHaveText([
+      "Ask people…",
+      "Ask the models…",
+      "Approve a step…",
+    ]);
+    const protocol = page.getByRole("button", { name: "Call for offers" });
+    await expect(protocol).toHaveCount(0);
+
+    await page.getByRole("button", { name: "Other kinds…" }).click();
+    await protocol.click();
+
+    await expect(page.getByLabel("Kind", { exact: true })).toHaveValue(
+      "contract_net",
+    );
   });
 });

@@ -47,6 +47,7 @@ test("computer that is cut off shows that, and no status of the others", async (
       detail: "",
       since,
       remedies: [],
+      affects: [],
     };
     node.patch("status", "status", { problems: [problem], nodes_alive: 1 });
 
@@ -75,7 +76,7 @@ test("another tab needs no token, and another browser is refused with advice", a
     const barePage = await context.newPage();
     await barePage.goto(server.origin);
     await expect(
-      barePage.getByText("Access token missing or invalid."),
+      barePage.getByText("Run covey open on this computer"),
     ).toBeVisible();
     await context.close();
   });

@@ -31,11 +31,11 @@ describe("the window", () => {
     );
     await app.clickButton("Agents", "a");
     await app.clickButton("Web service");
-    await app.run(dropScript(resolve("ui/src/features/agents/sample.py")));
-    await app.clickButton("Start sample");
+    await app.run(dropScript(resolve("tests/panel/support/hello.py")));
+    await app.clickButton("Start hello");
 
     await until("the agent serves its page", async () =>
-      (await desktop.visit("sample")).includes("This page comes from"),
+      (await desktop.visit("hello")).includes("Hello!"),
     );
     await until("the panel shows it", async () =>
       (await app.text()).includes("Running"),

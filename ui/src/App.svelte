@@ -15,11 +15,11 @@
   import { pluralize } from "$lib/format/number";
   import { isNotice } from "$lib/format/problem";
   import { keyedActions, perform } from "$lib/state/actions";
-  import { alerts } from "$lib/state/alerts.svelte";
   import { appearance } from "$lib/state/appearance.svelte";
   import { awayQuestion } from "$lib/state/away.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
+  import { followDeviceRoles } from "$lib/state/device.svelte";
   import { isPlain, KeyReader, formatKeyPress } from "$lib/state/keys";
   import { forcePrompt } from "$lib/state/force.svelte";
   import { link, retryLink } from "$lib/state/link.svelte";
@@ -74,9 +74,7 @@
     sessions: overview.sessions.length,
     auctions: overview.auctions.length,
     computers: cluster.nodes.length,
-    load: alerts.raised.length,
   });
-  $effect(() => alerts.start());
   $effect(() => overview.follow());
   const page = $derived(route().page);
   /** Maximum number of agents whose figures on Home follow each change. More update in turns. */
@@ -124,6 +122,8 @@
     // "more" means that the press began a key sequence, which needs another key.
     if (binding !== "more") perform(binding.id);
   }
+
+  $effect(followDeviceRoles);
 </script>
 
 <svelte:window {onkeydown} />

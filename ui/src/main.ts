@@ -5,8 +5,10 @@ import "$design/base.css";
 
 import { mount } from "svelte";
 
+import DemoFrame from "$features/demo/DemoFrame.svelte";
 import { applyAppearance } from "$lib/state/appearance.svelte";
 import { cluster } from "$lib/state/cluster.svelte";
+import { insideDemo } from "$lib/state/demo.svelte";
 import { watchHints } from "$lib/state/hints";
 import { watchLink } from "$lib/state/link.svelte";
 import { rebalance } from "$lib/state/rebalance.svelte";
@@ -23,5 +25,6 @@ rebalance.start();
 
 const target = document.querySelector(".root");
 if (target === null) throw new Error("the page has no place for the panel");
-mount(App, { target });
+if (insideDemo()) mount(DemoFrame, { target, props: { Panel: App } });
+else mount(App, { target });
 document.documentElement.dataset["mounted"] = "yes";

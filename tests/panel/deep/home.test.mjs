@@ -38,7 +38,7 @@ test("fifty computers are tiles, and a card counts the agents that it hides", as
     await expect(chips.first()).toHaveText(/planner-951/, {
       useInnerText: true,
     });
-    await card.getByRole("button", { name: "Show 14 more" }).first().click();
+    await card.getByRole("button", { name: "Show 8 more" }).first().click();
     await expect(chips).toHaveCount(20);
     await expectAccessible(page);
   });

@@ -1,15 +1,17 @@
-// Tests the heat map, links, rules of alerts, periods and traces on recorded nodes.
+// Tests the heat map, links, problems, periods and traces on recorded nodes.
 
 import assert from "node:assert/strict";
 import { test } from "node:test";
 
+import { dropHistoryCopies } from "../replay/generate.mjs";
 import { eventually, expect } from "../support/expect.mjs";
 import { setUpPanel } from "../support/harness.mjs";
 
 const { replay } = setUpPanel();
 
 test("arrow keys announce the cells of the heat map, including gaps", async () => {
-  await replay("trouble", {}, async ({ page, go }) => {
+  await replay("trouble", {}, async ({ page, node, go }) => {
+    dropHistoryCopies(node);
     await go("#/load?tab=charts");
     const map = page.getByRole("button", { name: /^CPU of 6 computers/ });
     await map.focus();
@@ -69,7 +71,7 @@ test("top of a page counts the problems without notices, and leads to their list
     const addAlert = (severity) => {
       const action = {
         command: "open",
-        arguments: { place: "#/load?tab=alerts" },
+        arguments: { place: "#/load" },
       };
       const alert = {
         ...problems[0],
@@ -78,8 +80,8 @@ test("top of a page counts the problems without notices, and leads to their list
         text: "High CPU on brisk-heron: 93 %",
         remedies: [
           {
-            label: "View alert",
-            line: "covey alert",
+            label: "View load",
+            line: "covey metric load",
             action,
             warning: null,
             snapshot_taken: null,
@@ -99,25 +101,11 @@ test("top of a page counts the problems without notices, and leads to their list
     if (await more.isVisible()) await more.click();
     await expect(list).toHaveCount(problems.length + 1);
     const item = list.filter({ hasText: "High CPU on brisk-heron: 93 %" });
-    await item.getByRole("button", { name: "View alert" }).click();
+    await item.getByRole("button", { name: "View load" }).click();
     await page.getByRole("heading", { name: "Load", level: 1 }).waitFor();
 
     addAlert("notice");
     await findProblemsLink(count).waitFor();
-  });
-});
-
-test("without an alert, the page lists the rules", async () => {
-  await replay("three", {}, async ({ page, node, go }) => {
-    node.setRows("alerts", []);
-    await go("#/load?tab=alerts");
-    await page.getByText("No active alerts").waitFor();
-    await page
-      .getByText("Raised at 85 % for 30 s, resolved below 76.5 % for 30 s.")
-      .waitFor();
-    await page.getByRole("link", { name: "Change High CPU" }).click();
-    const limit = page.getByRole("spinbutton", { name: "High CPU" });
-    await expect(limit).toHaveValue("85");
   });
 });
 

@@ -7,6 +7,7 @@ import { test } from "node:test";
 import { emit, nodeId, setAgents } from "../replay/generate.mjs";
 import { queryEvents } from "../replay/node.mjs";
 import { expect } from "../support/expect.mjs";
+import { chooseProgram } from "../support/forms.mjs";
 import {
   expectAccessible,
   setUpPanel,
@@ -170,7 +171,7 @@ test("conflict names winner, loser, reason and both values", async () => {
     await event
       .getByRole("button", { name: "Move to brisk-heron", exact: true })
       .click();
-    await page.getByText("planner-3 can run on brisk-heron").waitFor();
+    await page.getByText("Moving planner-3 to brisk-heron").waitFor();
   });
 });
 
@@ -187,7 +188,7 @@ test("more options are validated as they are typed, and sent", async () => {
     });
     await go("#/agents");
     await page.keyboard.press("n");
-    await page.getByText("Echo", { exact: true }).click();
+    await chooseProgram(page);
     await page.getByLabel("Name").fill("worker");
     await page.getByText("More options").click();
     await page.getByText("Placement", { exact: true }).click();
@@ -224,7 +225,7 @@ test("placement fields are validated, summarized, and sent", async () => {
     await go("#/agents");
     await page.keyboard.press("n");
     const dialog = page.getByRole("dialog");
-    await dialog.getByText("Echo", { exact: true }).click();
+    await chooseProgram(page);
     await dialog.getByText("one copy, on any computer").waitFor();
     await expect(dialog.getByLabel("Same computer as")).toBeHidden();
     await dialog.getByText("Placement", { exact: true }).click();

@@ -44,6 +44,7 @@ for (const theme of IS_SHORT ? ["dark"] : ["light", "dark"]) {
       await page.keyboard.press("n");
       await check("add");
       await page.getByRole("button", { name: "Web service" }).last().click();
+      await page.getByRole("button", { name: "Show all settings" }).click();
       await page.getByRole("button", { name: "Add a secret" }).click();
       await check("start an agent");
       await page.keyboard.press("Escape");
@@ -143,10 +144,10 @@ test("page is pinned with its filter, and a column of its table is hidden", asyn
     await page.getByRole("button", { name: "Page menu" }).click();
     await page.getByRole("button", { name: "Pin this page" }).click();
     await page.getByText("Columns of Agents").click();
-    const age = page.getByRole("columnheader", { name: "Age" });
-    await age.waitFor();
-    await page.getByRole("checkbox", { name: "Age" }).click();
-    await age.waitFor({ state: "detached" });
+    const column = page.getByRole("columnheader", { name: "Data" });
+    await column.waitFor();
+    await page.getByRole("checkbox", { name: "Data" }).click();
+    await column.waitFor({ state: "detached" });
     await page.keyboard.press("Escape");
     await go("#/");
     await page.getByRole("link", { name: "Agents · builtin" }).click();

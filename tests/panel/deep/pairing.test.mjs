@@ -66,8 +66,8 @@ test("lone computer has a first step on every page, and its doctor skips unteste
       ["#/", "Web service"],
       ["#/agents", "Start an agent"],
       ["#/computers", "Invite a computer"],
-      ["#/sessions", "Start a session"],
-      ["#/auctions", "Start an auction"],
+      ["#/sessions", "Ask people…"],
+      ["#/auctions?view=ledger", "Start an auction"],
       ["#/jobs?tab=tasks", "Submit"],
     ]) {
       await go(hash);

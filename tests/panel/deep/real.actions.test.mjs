@@ -10,6 +10,7 @@ import { test } from "node:test";
 
 import { dropText } from "../support/drop.mjs";
 import { eventually, expect } from "../support/expect.mjs";
+import { chooseProgram } from "../support/forms.mjs";
 import { expectAccessible, setUpPanel } from "../support/harness.mjs";
 import { review } from "../support/review.mjs";
 import {
@@ -65,7 +66,7 @@ test("admin changes the role of a member and undoes it, but not while observing"
   });
 });
 
-test("program written in the panel starts on the chosen node, and its errors are shown", async () => {
+test("dropped program starts on the chosen node, and its errors are shown", async () => {
   await real(
     { nodes: 2, expected: /status of [45]/ },
     async ({ page, node, other, go }) => {
@@ -74,7 +75,7 @@ test("program written in the panel starts on the chosen node, and its errors are
         .getByRole("button", { name: "Start an agent" })
         .first()
         .click();
-      await page.getByText("Python", { exact: true }).click();
+      await chooseProgram(page);
       await page.getByLabel("Name").fill("Greeter");
       await page.getByRole("button", { name: "Start Greeter" }).click();
       await page.getByText("Use a–z, 0–9").waitFor();
@@ -91,7 +92,7 @@ test("program written in the panel starts on the chosen node, and its errors are
       const { runtime } = await node.call("agent.spec", { name: "greeter" });
       assert.match(
         Buffer.from(runtime.files[0].contents, "base64").toString(),
-        /"initialize"/,
+        /"greet"/,
       );
 
       await page.getByRole("button", { name: "Try it" }).click();
@@ -100,7 +101,7 @@ test("program written in the panel starts on the chosen node, and its errors are
       await page.getByRole("button", { name: "Send" }).click();
       await page.getByText("answered by brisk-heron in").waitFor();
       await page
-        .locator("main pre", { hasText: "Hello, you!" })
+        .locator("main pre", { hasText: "Hello, you" })
         .first()
         .waitFor();
 
@@ -219,14 +220,14 @@ test("log of another computer is searched, and its level is changed", async () =
   });
 });
 
-test("silenced alert becomes a notice", async () => {
+test("dismissed problem becomes a notice", async () => {
   await real({}, async ({ page, node, go }) => {
     const setRules = (value) =>
       node.call("setting.change", {
         changes: [{ key: "alerts.rules", target: "cluster", value }],
       });
     const waitForSeverity = (expected) =>
-      waitUntil(`the problem of the alert is a ${expected}`, async () => {
+      waitUntil(`the problem is a ${expected}`, async () => {
         const { problems } = await node.call("status.get");
         return problems.some(
           ({ kind, text, severity }) =>
@@ -237,13 +238,13 @@ test("silenced alert becomes a notice", async () => {
       });
     await setRules(`probe: node ${node.name} memory > 0 for 1s`);
     await waitForSeverity("warning");
-    await go("#/load?tab=alerts");
+    await go("#/");
 
     await page
-      .getByRole("list", { name: "Active alerts" })
+      .getByRole("region", { name: "Health" })
       .getByRole("listitem")
       .filter({ hasText: "probe" })
-      .getByRole("button", { name: "Silence for 1 hour" })
+      .getByRole("button", { name: "Dismiss" })
       .click();
 
     await waitForSeverity("notice");
@@ -365,7 +366,7 @@ test("edit lists its changes, and replaces the agent with them", async () => {
     await dialog.getByLabel("Restart policy").selectOption("transient");
     await dialog
       .getByRole("region", { name: "Changes" })
-      .getByText("permanent → transient")
+      .getByText("always → on failure")
       .waitFor();
     await dialog.getByRole("button", { name: "Apply 1 change" }).click();
     await dialog.waitFor({ state: "detached" });
@@ -523,13 +524,13 @@ test("address is added and tested, and is notified when a service fails", async 
 
   await real({}, async ({ page, node, go }) => {
     await go("#/settings");
-    await page.getByRole("link", { name: "Alerts", exact: true }).click();
+    await page.getByRole("link", { name: "Problems", exact: true }).click();
     const delay = page.getByRole("spinbutton", {
-      name: "Delay before an alert",
+      name: "Delay before a notification",
     });
     await delay.fill("1");
     await delay.press("Enter");
-    await page.getByText("Delay before an alert: 1 s").waitFor();
+    await page.getByText("Delay before a notification: 1 s").waitFor();
     await page
       .getByRole("link", { name: "Notifications", exact: true })
       .click();
@@ -598,7 +599,7 @@ test("program is confined to a folder, and its owner chooses who keeps its data"
     await dialog.getByText("Program", { exact: true }).click();
     await dialog.getByLabel("Name", { exact: true }).fill("reader");
     await dialog.getByLabel("Command").fill("sleep 900");
-    const confinement = dialog.getByLabel("Confine the program");
+    const confinement = dialog.getByLabel("Block access to my files");
     await confinement.check();
     await dialog.getByRole("button", { name: "Allow a folder" }).click();
     await dialog
@@ -646,11 +647,11 @@ test("versions of an agent show their difference, and the first one comes back",
 
     await go("#/agents/shop?tab=versions");
     await version(2).getByText("In use").waitFor();
-    await version(2).getByText("runtime.env.MODE slow → fast").waitFor();
+    await version(2).getByText("Variable MODE: slow → fast").waitFor();
     await version(1).getByRole("button", { name: "Roll back…" }).click();
     await page.getByRole("button", { name: "Roll back", exact: true }).click();
 
-    await version(3).getByText("runtime.env.MODE fast → slow").waitFor();
+    await version(3).getByText("Variable MODE: fast → slow").waitFor();
     await runsIn("slow");
   });
 });

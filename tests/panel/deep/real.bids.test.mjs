@@ -167,7 +167,7 @@ test("statement explains a balance line by line", async () => {
 
 test("form of an auction requires the options of its kind", async () => {
   await real(WITH_CREDITS, async ({ page, node, go }) => {
-    await go("#/auctions");
+    await go("#/auctions?view=ledger");
     await page.getByRole("button", { name: "Start an auction" }).click();
     const dialog = page.getByRole("dialog", { name: "Start an auction" });
     await dialog.getByLabel("What do you sell?").fill("a chair");
@@ -190,39 +190,23 @@ test("form of an auction requires the options of its kind", async () => {
   });
 });
 
-test("time of a computer is offered, won and given up in the calendar", async () => {
+test("allowance is changed, and a later evening is reserved", async () => {
   await real(WITH_CREDITS, async ({ page, node, go }) => {
-    await go("#/auctions?view=calendar");
-    await page.getByRole("button", { name: "Set allowance" }).click();
-    await rowOf(page, node.name).getByText("100 every 7 d").waitFor();
+    await go("#/auctions?view=ledger");
+    await page.getByRole("button", { name: "Allowances" }).click();
+    const dialog = page.getByRole("dialog");
+    await dialog.getByLabel("Credits").fill("40");
+    await dialog.getByRole("button", { name: "Set allowance" }).click();
+    await rowOf(dialog, node.name).getByText("40 every 7 d").waitFor();
+    await page.keyboard.press("Escape");
 
-    await page.getByRole("button", { name: "Offer time" }).click();
-    const dialog = page.getByRole("dialog", { name: "Offer time" });
+    await go("#/auctions?do=reserve");
     const day = new Date(Date.now() + 3 * 86_400_000)
       .toISOString()
       .slice(0, 10);
-    await dialog
-      .getByLabel("Computer or model")
-      .selectOption(`computer/${node.id}`);
     await dialog.getByLabel("Start", { exact: true }).fill(`${day}T18:00`);
-    await dialog.getByRole("button", { name: "Start bidding" }).click();
-    const slot = page.getByRole("article", {
-      name: `${node.name}, 18:00 to 19:00`,
-    });
-    await slot.getByRole("button", { name: "Bid…" }).click();
-    await page.getByLabel("Your bid").fill("30");
-    await page.getByRole("button", { name: "Bid", exact: true }).click();
-    await page.getByText("You lead with 30 credits.").waitFor();
-    await page.getByRole("button", { name: "Close now…" }).click();
-    await page.getByRole("button", { name: "Close auction" }).click();
-    await page
-      .getByText("won with the highest bid, and pays 30 credits.")
-      .waitFor();
+    await dialog.getByRole("button", { name: "Reserve" }).click();
 
-    await go("#/auctions?view=calendar");
-    await slot.getByText(`${node.name} for 30 credits`).waitFor();
-    await slot.getByRole("button", { name: "Give up…" }).click();
-    await page.getByRole("button", { name: "Give up reservation" }).click();
-    await slot.getByText("Given up").waitFor();
+    await page.getByText(/is yours\s+from .* 18:00 to 21:00/).waitFor();
   });
 });

@@ -42,12 +42,11 @@ test("auctions of each kind leave the same ledger in all windows", async () => {
 /** Bidders of two runtimes run. */
 async function startBidders([studio, kitchen]) {
   await startFromForm(studio.page, {
-    template: "Bidder",
+    builtin: "bidder",
     name: "one",
     capabilities: "render",
   });
   await startFromForm(kitchen.page, {
-    template: "Program",
     name: "two",
     capabilities: "render",
     command: "python3 agent.py --budget 200",
@@ -252,7 +251,7 @@ async function openAuction(
   options,
   fillMore = () => {},
 ) {
-  await go(page, "#/auctions");
+  await go(page, "#/auctions?view=ledger");
   await page.getByRole("button", { name: "Start an auction" }).click();
   const dialog = page.getByRole("dialog", { name: "Start an auction" });
   await dialog.getByLabel("What do you sell?").fill(lot);

@@ -33,6 +33,7 @@ test("response is rated, and participants are ranked by their records", async ()
       timeout_ms: LONG_DURATION_MS,
     });
     await go(`#/sessions/${session}`);
+    await page.getByText("Details", { exact: true }).click();
     await page.getByRole("button", { name: "Rate a participant…" }).click();
     const dialog = page.getByRole("dialog", { name: "Rate a participant" });
     await dialog.getByLabel("Accuracy (%)").fill("90");
@@ -58,10 +59,7 @@ test("session is started with the options of its protocol, cancelled, and repeat
         const postData = { ...route.request().postDataJSON(), ...timeouts };
         return route.continue({ postData });
       });
-      await go("#/sessions");
-      await page
-        .getByRole("button", { name: "Start a session", exact: true })
-        .click();
+      await go("#/sessions?do=start");
       const dialog = page.getByRole("dialog", { name: "Start a session" });
       await dialog.getByLabel("Question").fill("paint it blue");
       await dialog.getByText("More options").click();
@@ -127,7 +125,7 @@ test("models answer about a file, and a person votes", async () => {
     await dialog.getByRole("button", { name: "Ask", exact: true }).click();
 
     await page.getByText(/^[345] of 5 answers agree\.$/).waitFor();
-    await page.getByRole("button", { name: "Show the whole subject" }).click();
+    await page.getByRole("button", { name: "Show the whole text" }).click();
     await page.getByText("The last line.").waitFor();
     await node.call("agent.remove", { name: "models" });
 
@@ -138,12 +136,12 @@ test("models answer about a file, and a person votes", async () => {
     await page.getByRole("heading", { name: "Pizza?", level: 1 }).waitFor();
     const [{ id: session }] = await node.call("session.list");
     await go("#/");
-    await page.getByRole("button", { name: "no", exact: true }).click();
+    await page.getByRole("button", { name: "No", exact: true }).click();
     await page
-      .getByRole("heading", { name: `Session ${session}: Pizza?` })
+      .getByRole("heading", { name: "Pizza?" })
       .waitFor({ state: "detached" });
     await go(`#/sessions/${session}`);
-    await page.getByText("The answer is “no”, with 1 of 1 vote.").waitFor();
+    await page.getByText("The answer is “no”.").waitFor();
   }).finally(() => server.close());
 });
 
@@ -209,12 +207,11 @@ test("result of each protocol follows from the responses, in all windows", async
 /** Five agents of two runtimes run on three nodes. */
 async function startDelegates([studio, kitchen]) {
   await startFromForm(studio.page, {
-    template: "Delegate",
+    builtin: "delegate",
     name: "clerk",
     copies: BUILTIN.length,
   });
   await startFromForm(kitchen.page, {
-    template: "Program",
     name: "envoy",
     copies: PYTHON.length,
     command: "python3 agent.py --price 12 --want cpu=3",
@@ -258,14 +255,14 @@ async function runWeightedVote(windows) {
     "weighted",
     { choices: { "End early": "no" } },
   );
-  // Weights in thousandths keep the sums exact at the limit between two verdicts.
   const responses = parseNumbers(
     participants,
-    /(\d+) % in favour, (\d+) % sure.*Weight ([\d.]+)/s,
+    /(\d+) % in favour(?:, (\d+) % sure)?.*Counts for ([\d.]+) %/s,
   ).map(({ numbers: [approval, confidence, weight] }) => [
     approval,
-    confidence,
-    Math.round(weight * 1_000),
+    // A response without a confidence counts in full.
+    Number.isNaN(confidence) ? 100 : confidence,
+    weight,
   ]);
   assert.equal(responses.length, AGENTS.length);
   const totalWeight = sum(responses.map(([, , weight]) => weight));
@@ -276,12 +273,12 @@ async function runWeightedVote(windows) {
   );
   const permille = support / totalWeight / 10;
   const shownPermille = Number(/support ([\d.]+) %/.exec(summary)[1]) * 10;
-  // Weights are shown with three digits.
+  // Each share is rounded down to a thousandth.
   assert.ok(
-    Math.abs(shownPermille - permille) <= 1,
+    Math.abs(shownPermille - permille) <= AGENTS.length,
     `${shownPermille}, not ${permille}`,
   );
-  assert.match(summary, permille >= 700 ? /^Strong approve/ : /^Approve/);
+  assert.match(summary, /^Approved/);
   assert.deepEqual(tally, [`${Math.round(shownPermille / 10)} %`, "100 %"]);
 }
 
@@ -346,10 +343,7 @@ async function runSession(
   protocol,
   { fields = {}, choices = {} },
 ) {
-  await go(page, "#/sessions");
-  await page
-    .getByRole("button", { name: "Start a session", exact: true })
-    .click();
+  await go(page, "#/sessions?do=start");
   const dialog = page.getByRole("dialog", { name: "Start a session" });
   await dialog.getByLabel("Question").fill(subject);
   await dialog.getByText("More options").click();
@@ -368,7 +362,9 @@ async function runSession(
     await window.page.getByRole("row", { name: subject }).click();
     const sheet = sheetOf(window);
     await sheet.getByRole("heading", { name: subject }).waitFor();
-    await sheet.getByText("Completed", { exact: true }).waitFor();
+    await sheet
+      .getByText(protocol === "vote" ? "Yes" : "Completed", { exact: true })
+      .waitFor();
   }
   await eventually(async () => {
     const texts = await Promise.all(

@@ -332,6 +332,12 @@ async function assertHomeShows({ status, agents }) {
         agent.id,
       );
     }
+    for (const fold of await card
+      .locator("details:not([open]) summary")
+      .all()) {
+      await fold.click();
+      await itemsOf("Ready to take over").first().waitFor();
+    }
     const standby = await itemsOf("Ready to take over").allInnerTexts();
     assert.deepEqual(
       standby.map((item) => item.trim().split(/\s/)[0]).toSorted(),

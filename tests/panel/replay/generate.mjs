@@ -68,6 +68,13 @@ export function growNodes(node, count) {
   }
 }
 
+/** Drops the copied history of computers that are off, which a recording may or may not have. */
+export function dropHistoryCopies(node) {
+  const none = { copy_until: null, series: [], disks: [], workloads: [] };
+  for (const computer of node.replyTo("metrics.load").computers)
+    if (!computer.answered) Object.assign(computer, none);
+}
+
 /** Fills the trends and charts with a quarter of an hour of load. A recording has only some seconds. */
 export function generateHeat(node) {
   node.replyTo("metrics.heat").rows.forEach((row, index) => {
@@ -86,7 +93,7 @@ export function generateHeat(node) {
       line.mean = line.mean.map(
         (_, step) => level * (1 + swing * Math.sin(index + step / 20)),
       );
-      line.min = line.max = line.mean;
+      line.max = line.mean;
     }
   });
 }

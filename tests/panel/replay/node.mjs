@@ -82,6 +82,7 @@ export class ReplayNode {
   call(command, args) {
     this.#calls.push({ command, args });
     if (this.#stubs.has(command)) return this.#stubs.get(command)(args);
+    if (command === "agent.list") return { reply: this.rows("agents") };
     const reply =
       command === "event.query"
         ? queryEvents(this.rows("events"), args)

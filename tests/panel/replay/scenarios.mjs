@@ -37,9 +37,7 @@ export const SCENARIOS = [
   },
 ];
 
-const TOPICS = [
-  ...["status", "nodes", "agents", "pairing", "alerts", "events"],
-];
+const TOPICS = [...["status", "nodes", "agents", "pairing", "events"]];
 /** Pages send these commands, without arguments, when they open. */
 const READS = [
   ...["archive.list", "auction.list", "balancer.get", "cluster.plan"],
@@ -50,6 +48,7 @@ const READS = [
   ...["allowance.list", "reservation.list"],
   ...["assistant.keys", "model.copies", "model.keys", "secret.list"],
   ...["setting.history", "setting.list", "task.list", "trace.list"],
+  ["agent.availability", { span_s: 604_800 }],
   "workflow.list",
   "metrics.load",
   ["schedule.preview", { cron: "0 2 * * *" }],
@@ -72,7 +71,7 @@ async function prepareAlone(cluster) {
     topics: TOPICS,
     reads: [
       ...READS,
-      ...["alert.rules", "auction.kinds", "metrics.list", "protocol.list"],
+      ...["problem.rules", "auction.kinds", "metrics.list", "protocol.list"],
       "secret.list",
       ["node.log", { node: node.id, lines: 5 }],
       ["node.what_if", { node: node.id }],
@@ -162,6 +161,7 @@ async function prepareThree({ nodes }) {
       ...["agent.explain", "agent.lease", "agent.logs", "agent.methods"].map(
         (command) => [command, { name: "planner-3" }],
       ),
+      ["agent.availability", { name: "planner-3", span_s: 900 }],
       ["variable.get", { variable: "mode" }],
       ["agent.preview", { spec }],
       ["node.what_if", { node: other.id }],
@@ -184,7 +184,7 @@ async function prepareFailing({ nodes: [node] }) {
   await waitForProblem(node, "agent_failed");
   return {
     base: "three",
-    topics: ["status", "agents", "alerts", ["logs", { name }]],
+    topics: ["status", "agents", ["logs", { name }]],
     reads: [["agent.logs", { name }]],
   };
 }
@@ -204,14 +204,9 @@ async function prepareTrouble({ nodes: [node, , third] }) {
   });
   const { task: job } = await node.call("schedule.run", { name: "backup" });
   await waitForProblem(node, "schedule_failed");
-  await changeSetting(node, "alerts.node_lost", "1s");
   await third.kill();
   for (const kind of ["node_down", "agent_unplaced"])
     await waitForProblem(node, kind);
-  await waitUntil("the alert is raised", async () => {
-    const alerts = await node.call("alert.list");
-    return alerts.some(({ rule }) => rule === "node_lost");
-  });
   await waitForLeader(node);
   return {
     base: "failing",

@@ -79,32 +79,6 @@ export const SCENES = {
       elapsed_ms: 2_400,
       retry_ms: 6_000,
     };
-    const alert = node.rows("alerts").find(({ rule }) => rule === "node_lost");
-    const clearedAlert = {
-      ...alert,
-      id: "cleared",
-      subject: { node: nodeId(4) },
-      state: "cleared",
-      raised: Date.now() - 90 * MINUTE_MS,
-      cleared: Date.now() - 85 * MINUTE_MS,
-    };
-    const mutedAlert = {
-      ...alert,
-      id: "muted",
-      rule: "mailbox",
-      subject: { agent: "echo-4" },
-      sentence: ["Messages pile up for ", { agent: "echo-4" }],
-      muted: { by: nodeId(1), until: Date.now() + 25 * MINUTE_MS },
-    };
-    const restartAlert = {
-      ...alert,
-      id: "restarts",
-      rule: "restarts",
-      subject: { agent: "planner-3" },
-      sentence: [{ agent: "planner-3" }, " keeps crashing"],
-    };
-    // A real node raises further alerts after a while, so only the first is certain.
-    node.setRows("alerts", [alert, restartAlert, mutedAlert, clearedAlert]);
     // The recording keeps only some settings, and the history shows the key of any other.
     for (const { edits } of node.replyTo("setting.history"))
       for (const edit of edits)

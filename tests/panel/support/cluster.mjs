@@ -19,7 +19,7 @@ import { until } from "./webdriver.mjs";
 
 const ROOT = new URL("../../../", import.meta.url).pathname;
 const TARGET = resolve(ROOT, process.env.CARGO_TARGET_DIR ?? "target");
-const BINARY = process.env.COVEY_BIN ?? join(TARGET, "debug/covey");
+export const BINARY = process.env.COVEY_BIN ?? join(TARGET, "debug/covey");
 
 /** This timeout for the start or discovery of a node leaves room for a busy machine. */
 const START_TIMEOUT_MS = 30_000;

@@ -2,8 +2,9 @@
 
 import { basename } from "node:path";
 
-import { dropScript } from "./drop.mjs";
+import { dropScript, dropText } from "./drop.mjs";
 import { go } from "./harness.mjs";
+import { PROGRAM } from "./program.mjs";
 
 const EXAMPLES = new URL("../../../examples/agents/", import.meta.url).pathname;
 
@@ -16,12 +17,12 @@ export function namesOf(name, copies) {
 /** Starts an agent, or replicas on different nodes, from the dialog of `page`. */
 export async function startFromForm(
   page,
-  { template, name, copies = 1, capabilities = "", command, example },
+  { builtin, name, copies = 1, capabilities = "", command, example },
 ) {
   await go(page, "#/agents");
   await page.getByRole("button", { name: "Start an agent" }).first().click();
   const dialog = page.getByRole("dialog");
-  await dialog.getByText(template, { exact: true }).click();
+  await dialog.getByText("Program", { exact: true }).click();
   if (example !== undefined) {
     await dialog.getByRole("region", { name: "Files" }).waitFor();
     await page.evaluate(dropScript(`${EXAMPLES}${example}`));
@@ -39,6 +40,8 @@ export async function startFromForm(
   await dialog.getByLabel("Placement strategy").selectOption("spread");
   await dialog.getByText("More options").click();
   await dialog.getByLabel("Skills", { exact: true }).fill(capabilities);
+  if (builtin !== undefined)
+    await typeRuntime(dialog, { kind: "builtin", agent: builtin });
   await dialog.getByRole("button", { name: `Start ${name}` }).click();
   await dialog.waitFor({ state: "detached" });
   await go(page, copies === 1 ? "#/agents" : `#/agents/${name}`);
@@ -46,6 +49,16 @@ export async function startFromForm(
     await page
       .getByRole("row", { name: new RegExp(`${copy}\\b.*Running`) })
       .waitFor();
+}
+
+/** Replaces the runtime in the JSON of the form. */
+async function typeRuntime(dialog, runtime) {
+  await press(dialog, "JSON");
+  const field = dialog.getByLabel("Specification (JSON)");
+  await field.fill(
+    JSON.stringify({ ...JSON.parse(await field.inputValue()), runtime }),
+  );
+  await press(dialog, "Form");
 }
 
 /** Returns the texts of the cells of a table or grid by row, without its head. */
@@ -69,3 +82,15 @@ export const press = (part, name) =>
 /** Fills in a field of the open dialog. */
 export const fill = (page, label, text) =>
   page.getByRole("dialog").getByLabel(label, { exact: true }).fill(text);
+
+/** Chooses Program in the open dialog Add, and fills in one that greets. */
+export async function chooseProgram(page) {
+  const dialog = page.getByRole("dialog");
+  await dialog.getByText("Program", { exact: true }).click();
+  await dialog.getByRole("region", { name: "Files" }).waitFor();
+  await dropText(page, "agent.py", PROGRAM);
+  await dialog.getByRole("button", { name: "Remove agent.py" }).waitFor();
+  await dialog
+    .getByLabel("Input and output")
+    .selectOption({ label: "Accepts messages (JSON-RPC)" });
+}

@@ -1,6 +1,6 @@
 // Provides a Python program that tests run as an agent.
 
-/** Greets, and crashes on the method `fall`. */
+/** Greets, rejects the method `fail`, and crashes on the method `fall`. */
 export const PROGRAM = `import json, os, sys
 for line in sys.stdin:
     message = json.loads(line)
@@ -10,7 +10,10 @@ for line in sys.stdin:
     if method == "fall":
         print("the ladder slipped", file=sys.stderr, flush=True)
         os._exit(3)
-    if "id" in message:
+    if method == "fail":
+        error = {"code": -32601, "message": "no such method"}
+        print(json.dumps({"jsonrpc": "2.0", "id": message["id"], "error": error}), flush=True)
+    elif "id" in message:
         result = {"text": "Hello, " + params.get("name", "you")} if method == "greet" else {}
         print(json.dumps({"jsonrpc": "2.0", "id": message["id"], "result": result}), flush=True)
 `;

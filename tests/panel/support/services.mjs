@@ -30,6 +30,8 @@ async function start(page, { name, template, protocol, fields }) {
   await page.getByRole("button", { name: "Start an agent" }).first().click();
   const form = page.getByRole("dialog");
   await form.getByText(template, { exact: true }).click();
+  if (template === "Web service")
+    await form.getByRole("button", { name: "Show all settings" }).click();
   if (protocol !== undefined)
     await form.getByLabel("Protocol").selectOption({ label: protocol });
   for (const [label, text] of Object.entries({ Name: name, ...fields }))

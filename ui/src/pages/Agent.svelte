@@ -24,10 +24,12 @@
   import ConnectAssistant from "$features/assistants/ConnectAssistant.svelte";
   import Leftovers from "$features/data/Leftovers.svelte";
   import Snapshots from "$features/data/Snapshots.svelte";
+  import Problems from "$features/problems/Problems.svelte";
   import ComposeText from "$features/stacks/ComposeText.svelte";
   import FileDifference from "$features/stacks/FileDifference.svelte";
   import ReleaseDialog from "$features/stacks/ReleaseDialog.svelte";
   import { acceptsMessages, servesMcp, statusOf } from "$lib/format/agent";
+  import { problemsOnPage } from "$lib/format/problem";
   import { strategyOf } from "$lib/format/volumes";
   import { operatorReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
@@ -214,6 +216,10 @@
         {/if}
       {/snippet}
     </AgentHead>
+    <Problems
+      label="Problems"
+      problems={problemsOnPage(cluster.status?.problems ?? [], group.agents)}
+    />
     {#if cluster.self}<PortConsent {agent} computer={cluster.self} />{/if}
     {#if hasReplicas}
       <SharedComputer

@@ -2,30 +2,22 @@
 <script lang="ts">
   import Help from "$design/Help.svelte";
   import Section from "$design/Section.svelte";
-  import Segments from "$design/Segments.svelte";
   import type { AgentGroup } from "$features/agents/rows";
   import { chartsOf, STATUS_CLASSES } from "$features/agents/series";
   import StatusCodes from "$features/agents/StatusCodes.svelte";
   import Chart from "$features/load/Chart.svelte";
+  import type { AgentRange } from "$lib/state/availability.svelte";
   import { readAgentSeries } from "$lib/state/commands";
   import { repeat } from "$lib/state/repeat";
 
-  type Props = { group: AgentGroup; nodeName: (id: string) => string };
-  const { group, nodeName }: Props = $props();
+  type Props = { group: AgentGroup; range: AgentRange; nodeName: (id: string) => string };
+  const { group, range, nodeName }: Props = $props();
 
-  const RANGES = [
-    { value: "15m", label: "15 min", spanS: 900, pollMs: 5_000 },
-    { value: "1h", label: "1 h", spanS: 3_600, pollMs: 30_000 },
-    { value: "24h", label: "24 h", spanS: 86_400, pollMs: 60_000 },
-    { value: "30d", label: "30 d", spanS: 30 * 86_400, pollMs: 600_000 },
-  ] as const;
   /** Maximum number of copies in a sum. The series of each copy are read from every computer. */
   const MAX_COPIES = 8;
 
-  let rangeValue = $state<(typeof RANGES)[number]["value"]>("15m");
   let result = $state.raw<Awaited<ReturnType<typeof readAgentSeries>>>();
 
-  const range = $derived(RANGES.find(({ value }) => value === rangeValue) ?? RANGES[0]);
   const kind = $derived(group.agents[0].kind);
   /** Derived by value, so that a new figure does not restart the polling. */
   const name = $derived(group.id);
@@ -57,17 +49,12 @@
 
 <Section title="History" card>
   {#snippet tools()}
-    <Segments
-      label="Time range"
-      options={RANGES}
-      value={rangeValue}
-      onchange={(value) => (rangeValue = value)}
-    />
+    <span class="quiet">Last {range.label}</span>
     <Help about="the charts">
-      <p>A line is the mean, and its band reaches from the least to the greatest value.</p>
+      <p>A line is the mean, and the pale area above it the highest value.</p>
       <p>A gap has no data. Latency p95 is the time within which 95 % of the answers began.</p>
       {#if group.agents.length > 1}<p>
-          Copies are added up; the latency is the slowest one's.
+          Copies are added up; a peak is that of the busiest copy.
         </p>{/if}
     </Help>
   {/snippet}
@@ -77,7 +64,7 @@
       />{/if}
     <div class="charts">
       {#each charts as series (series.metric)}
-        <Chart {series} from={read.from} stepS={read.step_s} />
+        <Chart {series} from={read.from} stepS={read.step_s} showsPeak />
       {/each}
     </div>
   {:else if hasTooManyCopies}

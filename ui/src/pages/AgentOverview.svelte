@@ -9,25 +9,21 @@
   import AgentsTable from "$features/agents/AgentsTable.svelte";
   import Explain from "$features/agents/Explain.svelte";
   import Figures from "$features/agents/Figures.svelte";
-  import { findingsOf } from "$features/agents/findings";
-  import Findings from "$features/agents/Findings.svelte";
   import LastExit from "$features/agents/LastExit.svelte";
   import LatestLines from "$features/agents/LatestLines.svelte";
   import Methods from "$features/agents/Methods.svelte";
   import { type AgentGroup, isReplicaSet } from "$features/agents/rows";
   import StackServices from "$features/stacks/StackServices.svelte";
   import ToolList from "$features/agents/ToolList.svelte";
-  import Problems from "$features/problems/Problems.svelte";
+  import Uptime from "$features/agents/Uptime.svelte";
   import Images from "$features/stacks/Images.svelte";
   import Mounts from "$features/stacks/Mounts.svelte";
   import Networks from "$features/stacks/Networks.svelte";
-  import Placement from "$features/timeline/Placement.svelte";
   import { acceptsMessages, statusOf } from "$lib/format/agent";
-  import { operatorReason } from "$lib/state/actions";
+  import { AGENT_RANGES, type AgentRange } from "$lib/state/availability.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { applyRemedy, readAgentMethods, readAgentMetrics } from "$lib/state/commands";
-  import { timeRangeOf } from "$lib/state/range";
+  import { readAgentMethods } from "$lib/state/commands";
   import { repeat } from "$lib/state/repeat";
   import { inspect, setQuery } from "$lib/state/route.svelte";
 
@@ -40,10 +36,9 @@
   };
   const { group, strategy, nodeName }: Props = $props();
 
-  type Metrics = Awaited<ReturnType<typeof readAgentMetrics>>;
   type Profile = Awaited<ReturnType<typeof readAgentMethods>>;
 
-  /** Polling interval, equal to half a step of the series behind the findings. */
+  /** Polling interval of the methods, whose totals change slowly. */
   const POLL_MS = 30_000;
 
   const agent = $derived(group.agents[0]);
@@ -57,22 +52,10 @@
       ({ subject }) => "agent" in subject && subject.agent === agent.id,
     ),
   );
-  const folderProblems = $derived(
-    problems.filter(({ kind }) => kind === "originals_outdated" || kind === "originals_edited"),
-  );
-  let metrics = $state.raw<Metrics>();
+  let range = $state.raw<AgentRange>(AGENT_RANGES[0]);
   let profile = $state.raw<Profile>();
   const methods = $derived(acceptsCalls && profile?.ok ? profile.value : []);
 
-  $effect(() => {
-    const name = singleName;
-    if (name === undefined) return;
-    return repeat(
-      POLL_MS,
-      () => readAgentMetrics(name),
-      (result) => (metrics = result),
-    );
-  });
   $effect(() => {
     const name = singleName;
     if (name === undefined || !acceptsCalls) return;
@@ -85,21 +68,12 @@
 </script>
 
 <Figures {group} />
-{#if folderProblems.length > 0}
-  <Section title="Original folders" card>
-    <Problems
-      problems={folderProblems}
-      now={now()}
-      reason={operatorReason()}
-      onremedy={applyRemedy}
-    />
-  </Section>
-{/if}
 {#if singleName === undefined}
   <Section title="Copies" card>
     <div class="copies" style:--local-rows={group.agents.length + 1}>
       <AgentsTable
         label="Copies"
+        problems={cluster.status?.problems ?? []}
         groups={group.agents.map((copy): AgentGroup => ({ id: copy.id, agents: [copy] }))}
         now={now()}
         {nodeName}
@@ -112,15 +86,15 @@
     <Section title="Not running" card><Explain {agent} {strategy} /></Section>
   {/if}
   {#if agent.last_exit !== null && statusOf(agent) !== "stopped"}
-    <Section title="Last exit" card><LastExit exit={agent.last_exit} /></Section>
-  {/if}
-  {#if metrics?.ok}
-    <Findings name={agent.id} findings={findingsOf(agent, metrics.value.series, methods)} />
+    <Section title="Last exit" card
+      ><LastExit exit={agent.last_exit} at={agent.last_exit_at} /></Section
+    >
   {/if}
 {/if}
 {#if singleName !== undefined && agent.runtime.kind === "project" && !agent.runtime.standalone}
   {#key singleName}<StackServices name={singleName} project={agent.runtime} />{/key}
 {/if}
+<Uptime {group} {range} onrange={(next) => (range = next)} />
 {#if singleName !== undefined && agent.runtime.kind === "project"}
   {#key singleName}<Mounts name={singleName} />{/key}
 {/if}
@@ -141,7 +115,7 @@
 {#if singleName !== undefined && agent.kind === "program" && statusOf(agent) === "running"}
   {#key singleName}<LatestLines name={singleName} />{/key}
 {/if}
-<AgentCharts {group} {nodeName} />
+<AgentCharts {group} {range} {nodeName} />
 <Methods {methods} />
 
 {#if singleName !== undefined}
@@ -153,19 +127,6 @@
     {/if}
   </div>
 {/if}
-
-<Section title="Computers" card>
-  <Placement
-    agents={group.agents}
-    nodes={cluster.nodes}
-    now={now()}
-    range={timeRangeOf("15m")}
-    asTable={false}
-    only={group.agents.map(({ id }) => id)}
-    {nodeName}
-    onselect={inspect}
-  />
-</Section>
 
 <style>
   .cards {

@@ -18,6 +18,7 @@
   import { kindOf, KINDS, runtimeLabel, STATUSES, statusOf } from "$lib/format/agent";
   import { count, pluralize } from "$lib/format/number";
   import { keysFor, operatorReason, perform } from "$lib/state/actions";
+  import { followWeeks } from "$lib/state/availability.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { inspect, route, setQuery } from "$lib/state/route.svelte";
@@ -80,6 +81,7 @@
   });
 
   $effect(() => (id === null ? followAgentUsage() : undefined));
+  $effect(() => (id === null ? followWeeks() : undefined));
 
   const clearFilters = () => setQuery({ q: null, kind: null, state: null, node: null });
   const exists = (name: string) => cluster.agent(name) !== undefined;
@@ -193,6 +195,7 @@
       <AgentsTable
         card
         groups={matchingGroups}
+        problems={cluster.status?.problems ?? []}
         selected={lastOpenedId}
         now={now()}
         {nodeName}
@@ -224,8 +227,8 @@
     display: none;
   }
 
-  /* Below this width, the table has no column of marks. */
-  @media (width < 560px) {
+  /* Below this width, the table may have no column of marks. */
+  @media (width < 720px) {
     .phone {
       display: contents;
     }

@@ -1,4 +1,4 @@
-<!-- @component Auctions and credits, with the details of one auction or account. -->
+<!-- @component Reservations, auctions and credits, with the details of one auction or account. -->
 <script lang="ts">
   import Plus from "@lucide/svelte/icons/plus";
 
@@ -7,22 +7,26 @@
   import Empty from "$design/Empty.svelte";
   import FilterBar from "$design/FilterBar.svelte";
   import Inspector from "$design/Inspector.svelte";
+  import Modal from "$design/Modal.svelte";
+  import Section from "$design/Section.svelte";
   import Segments from "$design/Segments.svelte";
   import Split from "$design/Split.svelte";
   import AccountsTable from "$features/market/AccountsTable.svelte";
+  import Allowances from "$features/market/Allowances.svelte";
   import Auctions from "$features/market/Auctions.svelte";
   import AuctionPage from "$features/market/AuctionPage.svelte";
-  import Calendar from "$features/market/Calendar.svelte";
   import CostsTable from "$features/market/CostsTable.svelte";
   import CreateAuction from "$features/market/CreateAuction.svelte";
-  import OfferTime from "$features/market/OfferTime.svelte";
   import PayForm from "$features/market/PayForm.svelte";
+  import Reservations from "$features/market/Reservations.svelte";
+  import Reserve from "$features/market/Reserve.svelte";
   import StatementSheet from "$features/market/StatementSheet.svelte";
   import { kindLabel } from "$lib/format/auction";
   import { formatAccount, biddersOf, describePurpose } from "$lib/format/market";
-  import { count } from "$lib/format/number";
+  import { targetName } from "$lib/format/reservation";
   import { adminReason, operatorReason, workerReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
+  import { deviceReason } from "$lib/state/device.svelte";
   import { market } from "$lib/state/market.svelte";
   import { Place } from "$lib/state/place";
   import { reservations } from "$lib/state/reservations.svelte";
@@ -37,18 +41,10 @@
   } from "$lib/state/route.svelte";
 
   const VIEWS = [
-    { value: "auctions", label: "Auctions", hint: "Open and past auctions" },
-    { value: "calendar", label: "Calendar", hint: "Reservations of computers and models" },
-    { value: "ledger", label: "Accounts", hint: "Credits of all computers and agents" },
-    { value: "costs", label: "Costs", hint: "Payments by account and purpose" },
+    { value: "auctions", label: "Reservations", hint: "Who holds what, and auctions" },
+    { value: "ledger", label: "Credits", hint: "Accounts of all computers and agents" },
   ] as const;
-  const TITLES = { auctions: "Auctions", calendar: "Calendar", ledger: "Accounts", costs: "Costs" };
-  const PLACEHOLDERS = {
-    auctions: "Item, kind or seller",
-    calendar: "Computer, model or holder",
-    ledger: "Account",
-    costs: "Account",
-  };
+  const TITLES = { auctions: "Auctions", ledger: "Credits", costs: "Costs" };
   /** Accounts that only mirror the issued and the held credits of the holders. */
   const BOOKKEEPING_ACCOUNTS = ["issue", "escrow"];
   const HOUR_S = 3_600;
@@ -59,7 +55,7 @@
   ] as const;
 
   const view = $derived(
-    VIEWS.find(({ value }) => value === route().query["view"])?.value ?? "auctions",
+    (["ledger", "costs"] as const).find((name) => name === route().query["view"]) ?? "auctions",
   );
   const id = $derived(route().id);
   const auctionId = $derived(view === "auctions" && id !== null ? Number(id) : null);
@@ -72,14 +68,14 @@
 
   $effect(() => {
     if (view === "auctions") return;
-    if (view === "calendar") return reservations.start();
     return market.followCosts(view === "costs" ? span.seconds : HOUR_S);
   });
 
-  let creating = $state(false);
-  let offering = $state(false);
+  let dialog = $state<"reserve" | "start" | "allowances">();
+  const closeDialog = () => (dialog = undefined);
   $effect(() => {
-    if (takeIntent("start")) creating = true;
+    for (const intent of ["reserve", "start", "allowances"] as const)
+      if (takeIntent(intent)) dialog = intent;
   });
 
   const text = $derived((route().query["q"] ?? "").toLowerCase());
@@ -104,12 +100,11 @@
         .includes(text),
     ),
   );
-  const counts = $derived({
-    auctions: auctions.length,
-    calendar: reservations.rows?.length ?? 0,
-    ledger: accounts.length,
-    costs: costs.length,
-  });
+  const held = $derived(
+    reservations.current.filter(({ terms, holder }) =>
+      `${targetName(terms.target, nodeName)} ${nodeName(holder)}`.toLowerCase().includes(text),
+    ),
+  );
   const lotOf = (number: number) =>
     market.auctions?.find(({ auction }) => auction === number)?.lot ?? "an earlier auction";
   const selectAccount = (account: string, isFollowing: boolean) =>
@@ -146,16 +141,16 @@
     {#snippet main()}
       <FilterBar
         title={TITLES[view]}
-        note={count(counts[view])}
+        note=""
         text={route().query["q"] ?? ""}
-        placeholder={PLACEHOLDERS[view]}
+        placeholder={view === "auctions" ? "Computer or item" : "Account"}
         ontext={(q) => setQuery({ q })}
         onclear={text === "" ? undefined : () => setQuery({ q: null })}
       >
         <Segments
           label="View"
           options={VIEWS}
-          value={view}
+          value={view === "costs" ? "ledger" : view}
           onchange={(view) => {
             inspect(null);
             setQuery({ view: view === "auctions" ? null : view });
@@ -170,24 +165,27 @@
           />
         {/if}
         {#snippet tools()}
-          {#if view === "calendar"}
+          {#if view === "auctions"}
             <Button
               look="primary"
-              reason={operatorReason()}
+              reason={operatorReason() ?? deviceReason()}
               aria-haspopup="dialog"
-              onclick={() => (offering = true)}
+              onclick={() => (dialog = "reserve")}
             >
-              <Plus aria-hidden="true" />Offer time
+              <Plus aria-hidden="true" />Reserve
             </Button>
-          {:else}
+          {:else if view === "ledger"}
+            <Button aria-haspopup="dialog" onclick={() => (dialog = "allowances")}
+              >Allowances</Button
+            >
+            <Button onclick={() => setQuery({ view: "costs" })}>Costs</Button>
             <Button
-              look="primary"
               reason={workerReason()}
               aria-haspopup="dialog"
-              onclick={() => (creating = true)}
+              onclick={() => (dialog = "start")}>Start an auction</Button
             >
-              <Plus aria-hidden="true" />Start an auction
-            </Button>
+          {:else}
+            <Button onclick={() => setQuery({ view: "ledger" })}>Accounts</Button>
           {/if}
         {/snippet}
       </FilterBar>
@@ -195,16 +193,6 @@
         <p class="quiet note" role="status">{market.fault}</p>
       {:else if market.auctions === undefined}
         <p class="quiet note" role="status">Loading…</p>
-      {:else if view === "calendar"}
-        <Calendar
-          {text}
-          nodes={cluster.nodes}
-          me={ownId}
-          {nodeName}
-          onchoose={(auction) => {
-            go({ page: "auctions", id: String(auction) });
-          }}
-        />
       {:else if view === "ledger"}
         <PayForm
           nodes={cluster.nodes}
@@ -227,28 +215,31 @@
         {:else}
           <Empty
             title="No credits yet"
-            text="Credits pay for auctions and tasks. They are points in this cluster, not money. To issue some, an admin enters an account and an amount above."
+            text="Credits pay for auctions and tasks. They are points in this cluster, not money. Every computer gets a weekly allowance, from its first reservation or bid."
           />
         {/if}
       {:else if view === "costs"}
         <CostsTable {costs} {nodeName} onselect={selectAccount} />
-      {:else if auctions.length === 0}
+      {:else if auctions.length + held.length === 0}
         <Empty
-          title={text === "" ? "No auctions yet" : "No matching auctions"}
-          text="Sell anything by open bids, a falling price or sealed bids. Bids are made in credits, which are points in this cluster, not money."
+          title={text === "" ? "Nothing is reserved" : "No matches"}
+          text="Keep a computer and its models to yourself for a few hours. It’s free, unless someone else wants the same time: then an auction decides."
         >
-          <Button reason={workerReason()} aria-haspopup="dialog" onclick={() => (creating = true)}
-            >Sell something</Button
+          <Button
+            reason={operatorReason() ?? deviceReason()}
+            aria-haspopup="dialog"
+            onclick={() => (dialog = "reserve")}>Reserve a computer</Button
           >
         </Empty>
       {:else}
-        <Auctions
-          {auctions}
-          {nodeName}
-          onchoose={(auction) => {
-            inspect(String(auction));
-          }}
-        />
+        {#if held.length > 0}
+          <div class="held">
+            <Section title="Reserved" card><Reservations views={held} /></Section>
+          </div>
+        {/if}
+        {#if auctions.length > 0}
+          <Auctions {auctions} {nodeName} onchoose={(auction) => inspect(String(auction))} />
+        {/if}
       {/if}
     {/snippet}
     {#snippet inspector()}
@@ -267,11 +258,13 @@
   </Split>
 {/if}
 
-{#if offering}
-  <OfferTime nodes={cluster.nodes} onclose={() => (offering = false)} />
-{/if}
-
-{#if creating}
+{#if dialog === "reserve"}
+  <Reserve onclose={closeDialog} />
+{:else if dialog === "allowances"}
+  <Modal title="Allowances" onclose={closeDialog}
+    ><Allowances nodes={cluster.nodes} {nodeName} /></Modal
+  >
+{:else if dialog === "start"}
   <CreateAuction
     kinds={market.kinds}
     oncreate={async (terms) => {
@@ -281,11 +274,18 @@
         go({ page: "auctions", id: String(result.value.auction) });
       return result;
     }}
-    onclose={() => (creating = false)}
+    onclose={closeDialog}
   />
 {/if}
 
 <style>
+  .held {
+    flex: none;
+    overflow: auto;
+    max-height: 50vh;
+    padding: var(--space-1) var(--space-page) var(--space-3);
+  }
+
   .note {
     padding: var(--space-4);
   }

@@ -48,7 +48,7 @@
   });
   const absences = $derived(
     [
-      { answered: false, text: "Not reachable now, so no history can be shown" },
+      { answered: false, text: "Offline, with no history of this time range" },
       { answered: true, text: "Nothing measured in this time range" },
     ].flatMap(({ answered, text }) => {
       const absent = computers.filter(
@@ -88,11 +88,10 @@
       <p>Drag across a chart to zoom in. Click a chart to see what happened at that time.</p>
       <p>
         A line is the average, and the pale area above it the highest value. A gap has no data: the
-        computer was off or asleep. After a restart, the time before it appears only in longer
-        ranges.
+        computer was off or asleep.
       </p>
       <p>The busiest computer has the highest CPU load, summed over the whole range.</p>
-      <p>“Everything else” includes programs that Covey did not start.</p>
+      <p>Colours show who used the CPU and the memory. Grey is everything else.</p>
     </Help>
     <Segments
       label="View"
@@ -107,7 +106,7 @@
 {#if view === undefined}
   {#if history.fault === null}<p class="quiet" role="status">Loading…</p>{/if}
 {:else if showsTable}
-  <Section title="Averages" card><LoadTable {computers} /></Section>
+  <Section title="Averages and totals" card><LoadTable {computers} /></Section>
 {:else}
   {#if computers.length > ROW_LENGTH}
     <Section title="CPU of all computers" card>

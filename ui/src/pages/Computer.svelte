@@ -8,6 +8,8 @@
   import StatusMark from "$design/StatusMark.svelte";
   import RecentEvents from "$features/events/RecentEvents.svelte";
   import ComputerCharts from "$features/load/ComputerCharts.svelte";
+  import Reservations from "$features/market/Reservations.svelte";
+  import Reserve from "$features/market/Reserve.svelte";
   import Draining from "$features/nodes/Draining.svelte";
   import Links from "$features/nodes/Links.svelte";
   import NodeActions from "$features/nodes/NodeActions.svelte";
@@ -25,7 +27,9 @@
   import { now } from "$lib/state/clock.svelte";
   import { agentsOf, cluster } from "$lib/state/cluster.svelte";
   import { cordonNode, drainNode, stopNode, wakeNode } from "$lib/state/commands";
+  import { deviceReason } from "$lib/state/device.svelte";
   import { followLinks, linksOf } from "$lib/state/links.svelte";
+  import { reservations } from "$lib/state/reservations.svelte";
   import { inspect, pageHref, takeIntent } from "$lib/state/route.svelte";
   import { agentMemoryOf, followUsage } from "$lib/state/usage.svelte";
 
@@ -35,7 +39,7 @@
   type Props = { id: string };
   const { id }: Props = $props();
 
-  let dialog = $state<"log" | "rename">();
+  let dialog = $state<"log" | "rename" | "reserve">();
   /** Computer whose retirement is shown. The dialog outlives the membership. */
   let retiring = $state.raw<{ id: string; name: string; this: boolean }>();
 
@@ -56,6 +60,11 @@
         (member) => `${member.id} ${member.state} ${member.scheduling !== undefined}`,
       ),
     ].join(),
+  );
+  const held = $derived(
+    reservations.current.filter(
+      ({ terms: { target } }) => "computer" in target && target.computer === id,
+    ),
   );
   const links = $derived(linksOf(id)?.links ?? []);
   const recentEvents = $derived(
@@ -90,6 +99,11 @@
             Wake
           </Button>
         {/if}
+        <Button
+          small
+          reason={operatorReason() ?? deviceReason()}
+          onclick={() => (dialog = "reserve")}>Reserve…</Button
+        >
         <Button small onclick={() => (dialog = "log")}>Log</Button>
         <NodeActions
           {node}
@@ -120,6 +134,7 @@
         <p class="quiet">{DISK_STATES[node.disk].now}</p>
       </Section>
     {/if}
+    {#if held.length > 0}<Section title="Reserved" card><Reservations views={held} /></Section>{/if}
     {#if node.scheduling}
       <Section title="No new agents" card>
         <Draining scheduling={node.scheduling} now={now()} />
@@ -155,6 +170,8 @@
   </div>
   {#if dialog === "log"}
     <NodeLog {node} reason={operatorReason()} onclose={() => (dialog = undefined)} />
+  {:else if dialog === "reserve"}
+    <Reserve computer={id} onclose={() => (dialog = undefined)} />
   {:else if dialog === "rename"}
     <RenameNode name={node.name} onclose={() => (dialog = undefined)} />
   {/if}

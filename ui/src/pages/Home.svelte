@@ -25,7 +25,6 @@
   import { operatorReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { applyRemedy } from "$lib/state/commands";
   import { doctor, runDoctor } from "$lib/state/doctor.svelte";
   import { overview } from "$lib/state/overview.svelte";
   import { go, pageHref } from "$lib/state/route.svelte";
@@ -89,11 +88,7 @@
 
 <div class="home">
   <Joining />
-  {#if problems.length > 0}
-    <section class="card" aria-label="Health">
-      <Problems {problems} now={now()} reason={operatorReason()} onremedy={applyRemedy} />
-    </section>
-  {/if}
+  <Problems label="Health" {problems} />
   <Questions />
   <Story events={moveEvents}>
     {#snippet sentence(event)}<Sentence parts={event.sentence} {nodeName} />{/snippet}
@@ -129,15 +124,6 @@
     gap: var(--space-4);
     min-height: 100%;
     padding: var(--space-2) var(--space-page) var(--space-5);
-  }
-
-  .card {
-    display: grid;
-    gap: var(--space-2);
-    padding: var(--space-3);
-    border: var(--border-thin) solid var(--color-line);
-    border-radius: var(--radius-panel);
-    background: var(--color-surface);
   }
 
   .vacancy {

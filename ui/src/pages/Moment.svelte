@@ -7,7 +7,8 @@
   import Button from "$design/Button.svelte";
   import Section from "$design/Section.svelte";
   import RecentEvents from "$features/events/RecentEvents.svelte";
-  import { byLoad, describeCause, meanCpu } from "$features/load/summary";
+  import { causeOf, meanCpu } from "$features/load/shares";
+  import { byLoad } from "$features/load/summary";
   import PastPlacements from "$features/timeline/PastPlacements.svelte";
   import { type Fold, foldEvents } from "$lib/format/fold";
   import { formatMetric } from "$lib/format/metric";
@@ -41,11 +42,10 @@
         const { node, name } = computer;
         const cpu = meanCpu(computer);
         if (cpu === null) return [];
-        const cause = describeCause(computer);
-        const share = formatMetric("percent", Math.round(cpu));
-        return [
-          { node, name, text: `was ${share} busy${cause === null ? "" : `, and ${cause}`}.` },
-        ];
+        const cause = causeOf(computer);
+        const share = (percent: number) => formatMetric("percent", Math.round(percent));
+        const ending = cause ? `, and ${cause.name} used ${share(cause.percent)}` : "";
+        return [{ node, name, text: `was ${share(cpu)} busy${ending}.` }];
       }),
   );
 

@@ -1,4 +1,4 @@
-<!-- @component Addresses and subjects of notifications. A part of the page Settings. -->
+<!-- @component Addresses of notifications. A part of the page Settings. -->
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Section from "$design/Section.svelte";
@@ -18,27 +18,12 @@
 </script>
 
 <p class="quiet">
-  Here you choose where Covey tells you that something is wrong. What counts as wrong is set by
-  <a href={pageHref("settings", { tab: "alerts" })}>the limits of alerts</a>.
+  Covey sends you the problems from Home, and questions that wait for an answer, also while this
+  window is closed. You get one message when a problem begins, and one when it is over.
+  {#if delay}Most problems must last for {describeDuration(delay)} first.{/if}
+  <a href={pageHref("settings", { tab: "alerts" })}>Change the limits</a>
 </p>
 <NotificationTargets reason={operatorReason()} />
-<Section title="What you are told about" card>
-  <ul>
-    <li>A service or another agent keeps crashing, fails its health check, or cannot start.</li>
-    <li>A computer is lost, or its CPU, memory or disk is almost full.</li>
-    <li>A schedule fails, hangs or misses its time.</li>
-    <li>Data has no second copy, or an agent waits for its data.</li>
-    <li>
-      One of <a href={pageHref("settings", { tab: "alerts" })}>your own alert rules</a> applies.
-    </li>
-  </ul>
-  <p class="quiet">
-    You get one message when a problem begins and one when it is over, also while this window is
-    closed.
-    {#if delay}Most problems must last for {describeDuration(delay)} first; repeated crashes and a lost
-      computer have their own limits, and may be reported sooner.{/if}
-  </p>
-</Section>
 {#if appSwitches().length > 1}
   <Section title="On this desktop" card>
     <AppSwitches switches={appSwitches().slice(1)} note="Shown on this computer only." />
@@ -58,14 +43,6 @@
 {/if}
 
 <style>
-  ul {
-    display: grid;
-    gap: var(--space-1);
-    margin-bottom: var(--space-2);
-    padding-left: var(--space-4);
-    list-style: disc;
-  }
-
   a {
     text-decoration: underline;
   }

@@ -1,75 +1,74 @@
 <!-- @component Sessions, or the page of one session. -->
 <script lang="ts">
-  import Plus from "@lucide/svelte/icons/plus";
-
   import Button from "$design/Button.svelte";
   import Dossier from "$design/Dossier.svelte";
   import Empty from "$design/Empty.svelte";
   import FilterBar from "$design/FilterBar.svelte";
-  import Segments from "$design/Segments.svelte";
+  import ApproveStep from "$features/sessions/ApproveStep.svelte";
   import AskModels from "$features/sessions/AskModels.svelte";
+  import FirstSession from "$features/sessions/FirstSession.svelte";
+  import MoreSessions from "$features/sessions/MoreSessions.svelte";
   import Records from "$features/sessions/Records.svelte";
   import SessionPage from "$features/sessions/SessionPage.svelte";
   import SessionsTable from "$features/sessions/SessionsTable.svelte";
   import StartSession from "$features/sessions/StartSession.svelte";
+  import { type Use, USES } from "$features/sessions/uses";
   import { count } from "$lib/format/number";
   import {
+    ANY_PERSON,
     candidatesOf,
     canTakePart,
-    describeProtocol,
     presetOf,
     protocolLabel,
     readSession,
     type SessionPreset,
-    STATES,
+    stateMark,
   } from "$lib/format/session";
   import { operatorReason, workerReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
+  import { deviceReason } from "$lib/state/device.svelte";
   import { models } from "$lib/state/models.svelte";
   import { notify } from "$lib/state/notices.svelte";
   import { Place } from "$lib/state/place";
   import { inspect, pageHref, route, setQuery, takeIntent } from "$lib/state/route.svelte";
   import { sessions } from "$lib/state/sessions.svelte";
 
+  import Questions from "./Questions.svelte";
+
   /** Id in the route that stands for a session imported from a file. */
   const FILE_ROUTE_ID = "file";
 
   const id = $derived(route().id);
   const sessionId = $derived(id === null || id === FILE_ROUTE_ID ? null : Number(id));
+  const startReason = $derived(workerReason() ?? deviceReason());
   const nodeName = (id: string) => cluster.nodeName(id);
 
   $effect(() => sessions.start(() => sessionId));
 
-  /** Initial values of the form for a new session; null while it is closed. */
-  let formPreset = $state.raw<SessionPreset | "new" | null>(null);
-  let isAsking = $state(false);
+  const ASK_PEOPLE: SessionPreset = { protocol: "vote", participants: [ANY_PERSON] };
+  /** Open form: that of a use, or the general one with its initial values. */
+  let form = $state.raw<Use | SessionPreset | null>(null);
+  const closeForm = () => (form = null);
   $effect(() => {
-    if (takeIntent("start")) formPreset = "new";
-    else if (takeIntent("ask")) isAsking = true;
+    if (takeIntent("start")) form = { protocol: "vote" };
+    else if (takeIntent("ask")) form = "models";
   });
-  $effect(() => (isAsking || formPreset !== null ? models.start() : undefined));
+  $effect(() => (form === null ? undefined : models.start()));
 
-  const VIEWS = [
-    { value: "all", label: "All", hint: "Running and ended sessions" },
-    { value: "running", label: "Running", hint: "Running sessions only" },
-    { value: "participants", label: "Participants", hint: "How agents did in past sessions" },
-  ] as const;
-  const view = $derived(VIEWS.find(({ value }) => value === route().query["view"])?.value ?? "all");
+  const showsRatings = $derived(route().query["view"] === "participants");
   const text = $derived((route().query["q"] ?? "").toLowerCase());
   const rows = $derived(
-    (sessions.rows ?? []).filter(
-      ({ subject, protocol, state, tags }) =>
-        (view !== "running" || state === "running") &&
-        (text === "" ||
-          `${subject} ${protocolLabel(protocol)} ${STATES[state].label} ${tags.join(" ")}`
-            .toLowerCase()
-            .includes(text)),
+    (sessions.rows ?? []).filter((row) =>
+      [row.subject, protocolLabel(row.protocol), row.state, stateMark(row).label, ...row.tags]
+        .join(" ")
+        .toLowerCase()
+        .includes(text),
     ),
   );
+  const openQuestions = $derived(cluster.status?.questions ?? []);
   const records = $derived(sessions.records?.filter(({ agent }) => agent.includes(text)));
-  $effect(() => (view === "participants" ? sessions.followRecords() : undefined));
+  $effect(() => (showsRatings ? sessions.followRecords() : undefined));
 
-  let picker = $state<HTMLInputElement>();
   let importedSession = $state.raw<ReturnType<typeof readSession>>();
   const selectedSession = $derived(
     id === FILE_ROUTE_ID
@@ -91,7 +90,7 @@
     const place = new Place();
     const subject = await sessions.subjectOf(session);
     if (subject !== undefined && place.isCurrent())
-      formPreset = presetOf(session, subject, cluster.nodes);
+      form = presetOf(session, subject, cluster.nodes);
   }
 
   async function openStarted(request: ReturnType<typeof sessions.begin>) {
@@ -101,48 +100,31 @@
     return result;
   }
 
-  async function importFile(file: File | undefined) {
-    if (file === undefined) return;
-
+  async function importFile(file: File) {
     const place = new Place();
     importedSession = readSession(await file.text());
     if (importedSession === undefined) notify("bad", `${file.name} is not an exported session.`);
     else if (place.isCurrent()) inspect(FILE_ROUTE_ID);
   }
-
-  let isStartingSamples = $state(false);
-  const samplesReason = $derived(isStartingSamples ? "In progress." : operatorReason());
-
-  async function startSamples(): Promise<string[]> {
-    isStartingSamples = true;
-    const names = await sessions.startSamples();
-    isStartingSamples = false;
-    return names;
-  }
-
-  async function trySamples() {
-    const place = new Place();
-    const participants = await startSamples();
-    if (participants.length > 0 && place.isCurrent())
-      formPreset = { protocol: "vote", participants };
-  }
 </script>
 
 {#if selectedSession}
+  {#snippet question()}<Questions session={selectedSession.row.id} />{/snippet}
   {#if loadFault}<p class="note" role="alert">This page is not current. {loadFault}</p>{/if}
   {#key id}
     <SessionPage
       session={selectedSession}
       {nodeName}
       exported={id === FILE_ROUTE_ID}
-      permitted={id !== FILE_ROUTE_ID && operatorReason() === null}
+      permitted={id !== FILE_ROUTE_ID && (operatorReason() ?? deviceReason()) === null}
       oncancel={() => sessions.cancel(selectedSession.row.id)}
       onrate={(...rating) => sessions.assess(selectedSession.row.id, ...rating)}
-      onrepeat={workerReason() === null &&
+      onrepeat={startReason === null &&
       (id !== FILE_ROUTE_ID || selectedSession.subject_bytes === undefined)
         ? () => repeatSession(selectedSession)
         : undefined}
       onsubject={() => sessions.subjectOf(selectedSession)}
+      question={openQuestions.some(({ session }) => session === sessionId) ? question : undefined}
     />
   {/key}
 {:else if id !== null}
@@ -156,100 +138,69 @@
 {:else}
   <div class="list">
     <FilterBar
-      title={view === "participants" ? "Participants" : "Sessions"}
-      note={count(view === "participants" ? (records?.length ?? 0) : rows.length)}
+      title={showsRatings ? "Participants" : "Sessions"}
+      note={count(showsRatings ? (records?.length ?? 0) : rows.length)}
       text={route().query["q"] ?? ""}
-      placeholder={view === "participants" ? "Agent" : "Subject, kind, state or tag"}
+      placeholder={showsRatings ? "Name" : "Question, kind, state or tag"}
       ontext={(q) => setQuery({ q })}
       onclear={text === "" ? undefined : () => setQuery({ q: null })}
     >
-      <Segments
-        label="View"
-        options={VIEWS}
-        value={view}
-        onchange={(view) => setQuery({ view: view === "all" ? null : view })}
-      />
       {#snippet tools()}
-        <input
-          bind:this={picker}
-          type="file"
-          accept="application/json"
-          hidden
-          onchange={({ currentTarget }) => {
-            void importFile(currentTarget.files?.[0]);
-            currentTarget.value = "";
-          }}
-        />
-        <Button onclick={() => picker?.click()}>Open file…</Button>
-        <Button reason={workerReason()} aria-haspopup="dialog" onclick={() => (isAsking = true)}>
-          Ask the models…
-        </Button>
-        <Button
-          look="primary"
-          reason={workerReason()}
-          aria-haspopup="dialog"
-          onclick={() => (formPreset = "new")}
-        >
-          <Plus aria-hidden="true" />Start a session
-        </Button>
+        {#if showsRatings}
+          <Button onclick={() => setQuery({ view: null })}>Back to sessions</Button>
+        {:else}
+          {#each sessions.rows?.length ? USES : [] as use (use.id)}
+            <Button
+              look={use.id === "people" ? "primary" : "plain"}
+              reason={startReason}
+              aria-haspopup="dialog"
+              onclick={() => (form = use.id)}>{use.label}…</Button
+            >
+          {/each}
+          <MoreSessions
+            protocols={sessions.protocols}
+            reason={startReason}
+            onstart={(protocol) => (form = { protocol })}
+            onratings={() => setQuery({ view: "participants" })}
+            onfile={importFile}
+          />
+        {/if}
       {/snippet}
     </FilterBar>
-    {#if sessions.rows === undefined || (view === "participants" && records === undefined)}
+    {#if openQuestions.length > 0 && !showsRatings}<div class="questions"><Questions /></div>{/if}
+    {#if sessions.rows === undefined || (showsRatings && records === undefined)}
       <p class="quiet note" role="status">{sessions.fault ?? "Loading…"}</p>
-    {:else if view === "participants" && records}
+    {:else if showsRatings && records}
       <Records {records} onselect={inspect} />
     {:else if sessions.rows.length === 0}
-      <Empty
-        title="No sessions yet"
-        text="In a session, language models, people and agents answer a question, vote or review a text, and you read who said what."
-      >
-        <div class="ways">
-          {#if agents.length === 0}
-            <Button look="primary" reason={samplesReason} onclick={trySamples}>
-              Try a vote with sample agents
-            </Button>
-            <p class="quiet">
-              Starts three small agents, which vote by how busy their computer is.
-            </p>
-          {/if}
-          <ul>
-            {#each sessions.protocols as { name, description } (name)}
-              <li>
-                <Button
-                  reason={workerReason()}
-                  aria-haspopup="dialog"
-                  onclick={() => (formPreset = { protocol: name })}>{protocolLabel(name)}</Button
-                >
-                <p class="quiet">{describeProtocol(name, description)}</p>
-              </li>
-            {/each}
-          </ul>
-        </div>
-      </Empty>
+      <FirstSession reason={startReason} onchoose={(use) => (form = use)} />
     {:else if rows.length === 0}
-      <Empty title="No matching sessions" text="Change the filter, or show all sessions." />
+      <Empty title="No matching sessions" text="Change or clear the filter." />
     {:else}
-      <SessionsTable {rows} onselect={inspect} />
+      <div class="table"><SessionsTable {rows} onselect={inspect} /></div>
     {/if}
   </div>
 {/if}
 
-{#if formPreset !== null}
+{#if form === "models"}
+  <AskModels
+    models={models.catalog && modelNames}
+    onask={(request) => openStarted(sessions.ask(request))}
+    onclose={closeForm}
+  />
+{:else if form === "approval"}
+  <ApproveStep
+    {candidates}
+    onbegin={(plan) => openStarted(sessions.begin(plan))}
+    onclose={closeForm}
+  />
+{:else if form !== null}
   <StartSession
     protocols={sessions.protocols}
     {candidates}
-    preset={formPreset === "new" ? undefined : formPreset}
+    preset={form === "people" ? ASK_PEOPLE : form}
     onbegin={(plan) => openStarted(sessions.begin(plan))}
-    onsamples={startSamples}
-    {samplesReason}
-    onclose={() => (formPreset = null)}
-  />
-{/if}
-{#if isAsking}
-  <AskModels
-    models={modelNames}
-    onask={(request) => openStarted(sessions.ask(request))}
-    onclose={() => (isAsking = false)}
+    onclose={closeForm}
   />
 {/if}
 
@@ -258,10 +209,18 @@
     padding: var(--space-4);
   }
 
-  .ways {
+  .questions {
     display: grid;
-    justify-items: center;
-    gap: var(--space-4);
+    grid-template-columns: minmax(0, 1fr);
+    gap: var(--space-2);
+    padding: 0 var(--space-page) var(--space-3);
+  }
+
+  .table {
+    display: flex;
+    flex: 1 0 0;
+    flex-direction: column;
+    min-height: var(--size-pane);
   }
 
   .list {
@@ -274,24 +233,5 @@
   .list > :global(.empty) {
     flex: 1 0 auto;
     min-height: 0;
-  }
-
-  ul {
-    display: grid;
-    grid-template-columns: repeat(auto-fit, minmax(var(--size-card), 1fr));
-    gap: var(--space-3);
-    width: min(var(--size-dialog-wide), 80vw);
-    text-align: left;
-  }
-
-  li {
-    display: grid;
-    align-content: start;
-    justify-items: start;
-    gap: var(--space-2);
-    padding: var(--space-3);
-    border: var(--border-thin) solid var(--color-line);
-    border-radius: var(--radius-card);
-    background: var(--color-surface);
   }
 </style>

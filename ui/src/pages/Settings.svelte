@@ -4,8 +4,7 @@
   import Folded from "$design/Folded.svelte";
   import Properties from "$design/Properties.svelte";
   import Section from "$design/Section.svelte";
-  import AlertsIntro from "$features/alerts/AlertsIntro.svelte";
-  import OwnRules from "$features/alerts/OwnRules.svelte";
+  import OwnRules from "$features/problems/OwnRules.svelte";
   import Secrets from "$features/secrets/Secrets.svelte";
   import AccessToken from "$features/settings/AccessToken.svelte";
   import AppSwitches from "$features/settings/AppSwitches.svelte";
@@ -13,7 +12,7 @@
   import Pending from "$features/settings/Pending.svelte";
   import SettingList from "$features/settings/SettingList.svelte";
   import { operatorReason } from "$lib/state/actions";
-  import { alerts } from "$lib/state/alerts.svelte";
+  import { limits } from "$lib/state/problems.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import { appSwitches, loadSwitches } from "$lib/state/device.svelte";
@@ -31,7 +30,7 @@
   const TABS = [
     { value: "general", label: "General" },
     { value: "notifications", label: "Notifications" },
-    { value: "alerts", label: "Alerts" },
+    { value: "alerts", label: "Problems" },
     { value: "secrets", label: "Secrets" },
     { value: "data", label: "Data and history" },
     { value: "network", label: "Network" },
@@ -60,7 +59,7 @@
   $effect(() => void loadSwitches());
   // An undo or a change on another computer may alter the rules.
   $effect(() => {
-    if (tab.value === "alerts" && version !== undefined) void alerts.loadRules();
+    if (tab.value === "alerts" && version !== undefined) void limits.loadRules();
   });
 </script>
 
@@ -110,17 +109,19 @@
     {:else if tab.value === "notifications"}
       <NotificationSettings />
     {:else if tab.value === "alerts"}
-      <AlertsIntro inSettings />
-      <Section title="Your own alert rules" card>
+      <p class="quiet">
+        A value beyond its limit is a problem: Home lists it, and you are notified.
+      </p>
+      <Section title="Your own rules" card>
         <OwnRules
-          rules={alerts.rules}
+          rules={limits.rules}
           {names}
           reason={operatorReason()}
-          onchange={(edit) => alerts.change(edit)}
+          onchange={(edit) => limits.change(edit)}
         />
       </Section>
       <SettingList
-        title="Built-in alerts"
+        title="Built-in limits"
         filter={({ topic, kind }) => topic === "alerts" && kind.kind !== "alert_rules"}
       />
     {:else if tab.value === "secrets"}

@@ -13,7 +13,6 @@
   import Workflow from "@lucide/svelte/icons/workflow";
   import Wrench from "@lucide/svelte/icons/wrench";
 
-  import Button from "$design/Button.svelte";
   import Modal from "$design/Modal.svelte";
   import { go, type Page } from "$lib/state/route.svelte";
   import { type NewTemplate, openAdd, openCreate } from "$lib/state/ui.svelte";
@@ -105,14 +104,6 @@
     "A compose file, a Procfile or an MCP file, with its plan first. You can also drop any file or folder on this window.",
     () => openAdd({ kind: "import" }),
   );
-  const SAMPLES: readonly (readonly [NewTemplate, string, string])[] = [
-    ["python", "Python", "Write and run a program here."],
-    ["echo", "Echo", "Returns what you send."],
-    ["counter", "Counter", "Adds up numbers."],
-    ["ticker", "Ticker", "Counts and logs seconds."],
-    ["bidder", "Bidder", "Bids in auctions on request."],
-    ["delegate", "Delegate", "Votes and bids by CPU load."],
-  ];
 
   let body: HTMLElement;
   $effect(() => body.querySelector("button")?.focus());
@@ -138,12 +129,6 @@
       </section>
     {/each}
     <div class="import">{@render card(IMPORT)}</div>
-    <section class="samples" aria-label="Samples">
-      <h3>Samples</h3>
-      {#each SAMPLES as [template, title, text] (template)}
-        <Button small look="ghost" title={text} onclick={form(template)}>{title}</Button>
-      {/each}
-    </section>
   </div>
 </Modal>
 
@@ -227,12 +212,6 @@
 
   .import .card {
     border-style: dashed;
-  }
-
-  .samples {
-    display: flex;
-    flex-wrap: wrap;
-    align-items: center;
   }
 
   @media (width < 700px) {

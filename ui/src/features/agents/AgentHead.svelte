@@ -131,4 +131,8 @@
     gap: var(--space-1);
     min-width: 0;
   }
+
+  .address {
+    flex-wrap: wrap;
+  }
 </style>

@@ -1,6 +1,6 @@
 <!-- @component Values that an edit changes, before the edit is applied. -->
 <script lang="ts">
-  import type { Change } from "./edit";
+  import type { Change } from "$lib/format/change";
 
   type Props = { name: string; changes: readonly Change[] };
   const { name, changes }: Props = $props();
@@ -10,8 +10,8 @@
   <section aria-label="Changes">
     <p>Updates {name} with these changes:</p>
     <ul>
-      {#each changes as { path, from, to } (path)}
-        <li><code>{path}</code> <span class="quiet">{from}</span> → {to}</li>
+      {#each changes as { path, from, to }, index (index)}
+        <li>{path}: <span class="quiet">{from}</span> → {to}</li>
       {/each}
     </ul>
   </section>

@@ -16,24 +16,26 @@
   import { hostOf, pinSentence } from "$lib/format/agent";
   import { jsonFault } from "$lib/format/fault";
   import { nameFault } from "$lib/format/id";
-  import { count, pluralize } from "$lib/format/number";
+  import { pluralize } from "$lib/format/number";
   import { cluster } from "$lib/state/cluster.svelte";
   import { startAgent } from "$lib/state/commands";
   import { type Dropped, onDrop } from "$lib/state/files.svelte";
-  import { notify } from "$lib/state/notices.svelte";
+  import { reportOutcome } from "$lib/state/outcome";
   import { Place } from "$lib/state/place";
   import { secrets } from "$lib/state/secrets.svelte";
   import type { AddStep } from "$lib/state/ui.svelte";
 
   import Changes from "./Changes.svelte";
+  import { describeEdit } from "./changeList";
   import { needsJson } from "./container";
   import DataFields from "./DataFields.svelte";
-  import { additionsOf, changesOf, draftOf, applyDraft, formOf, withEntries } from "./edit";
+  import { draftOf, applyDraft, formOf, withEntries } from "./edit";
   import Environment from "./Environment.svelte";
   import { faultsOf } from "./faults";
   import { addFiles, withFiles } from "./files";
   import Forecast from "./Forecast.svelte";
   import MoreOptions from "./MoreOptions.svelte";
+  import { startReport } from "./outcome";
   import PlacementFields from "./PlacementFields.svelte";
   import ProgramFields from "./ProgramFields.svelte";
   import ProgramFiles from "./ProgramFiles.svelte";
@@ -96,13 +98,12 @@
   const exists = $derived(nameError === undefined && known(name));
   const changes = $derived.by(() => {
     const newSpec = jsonText === undefined ? currentSpec() : parsed?.spec;
-    if (!model?.edits || newSpec === undefined) return [];
+    if (!model?.edits || !newSpec) return [];
     const from = nodeName(model.pin ?? "") ?? "any computer";
     const to = nodeName(pin) ?? "any computer";
     return [
-      ...changesOf(model.spec, newSpec),
-      ...additionsOf(draft),
-      ...(from === to ? [] : [{ path: "run on", from, to }]),
+      ...describeEdit(model.spec, newSpec, draft),
+      ...(from === to ? [] : [{ path: "Run on", from, to }]),
     ];
   });
   const edited = $derived(
@@ -126,6 +127,9 @@
       : "Unique in the cluster.";
   });
 
+  let showsAll = $state(model !== undefined);
+  /** A new web service needs only files, a name and a command. */
+  const isBrief = $derived(draft.template === "web" && !showsAll);
   const takesFiles = $derived(["web", "program", "mcp"].includes(draft.template));
 
   $effect(() => secrets.start());
@@ -161,6 +165,7 @@
     const formJson = JSON.stringify(currentSpec(), null, 2);
     // Takes over the JSON text only if the user has changed it.
     if (form !== undefined && jsonText !== formJson) {
+      showsAll = true;
       base = form.spec;
       draft = withEntries(form.draft, draft);
     }
@@ -181,29 +186,27 @@
     if (busy || spec === undefined) return;
     startError = undefined;
     if (isInvalid) return showFault(element);
+
+    const { operation, undo } = startReport({
+      spec,
+      draft,
+      exists,
+      pin,
+      old: edits ? model : undefined,
+    });
     busy = true;
     startError = await start(spec);
     busy = false;
 
     if (startError === undefined) {
-      notifyStart(spec);
+      void reportOutcome(operation, null, undo);
       if (place.isCurrent()) onstarted(spec.name);
     }
     place.finishDialog(startError, onclose);
   }
 
-  function notifyStart(spec: SpecDraft) {
-    if (model?.edits) {
-      notify("ok", `Edited ${spec.name}`, () => startAgent(model.spec, model.pin, true));
-      return;
-    }
-
-    const copies = spec.replicas ?? 1;
-    const subject = copies === 1 ? spec.name : `${count(copies)} copies of ${spec.name}`;
-    notify("ok", `Starting ${subject}…`);
-  }
-
   async function showFault(element: HTMLElement) {
+    showsAll ||= pinFault !== undefined || Object.keys(faults).some((key) => key !== "command");
     await tick();
     element
       .querySelector('[aria-invalid="true"], [role="alert"]')
@@ -254,32 +257,34 @@
           bind:value={draft.name}
           readonly={edits}
         />
-        <Field
-          label="Run on"
-          hint={hasLocalFiles(draft) && !draft.sharedFolders
-            ? "Stays with its files on one computer: for a new agent, this one unless you choose another."
-            : pinSentence(nodeName(pin) ?? null, draft.strategy)}
-          fault={pinFault}
-        >
-          {#snippet children({ id, describedby, invalid })}
-            <select {id} bind:value={pin} aria-describedby={describedby} aria-invalid={invalid}>
-              <option value="">Any suitable computer</option>
-              {#each nodes.filter(({ id, state }) => state === "alive" || id === pin) as node (node.id)}
-                <option value={node.id}>{node.name}{node.this ? " (this computer)" : ""}</option>
-              {/each}
-            </select>
-          {/snippet}
-        </Field>
+        {#if !isBrief}
+          <Field
+            label="Run on"
+            hint={hasLocalFiles(draft) && !draft.sharedFolders
+              ? "Stays with its files on one computer: for a new agent, this one unless you choose another."
+              : pinSentence(nodeName(pin) ?? null, draft.strategy)}
+            fault={pinFault}
+          >
+            {#snippet children({ id, describedby, invalid })}
+              <select {id} bind:value={pin} aria-describedby={describedby} aria-invalid={invalid}>
+                <option value="">Any suitable computer</option>
+                {#each nodes.filter(({ id, state }) => state === "alive" || id === pin) as node (node.id)}
+                  <option value={node.id}>{node.name}{node.this ? " (this computer)" : ""}</option>
+                {/each}
+              </select>
+            {/snippet}
+          </Field>
+        {/if}
       </Columns>
       {#if !isBuiltin(draft.template)}
-        <ProgramFields bind:draft {faults} {tried} />
-        {#if draft.template !== "container" && draft.template !== "endpoint"}
+        <ProgramFields bind:draft {faults} {tried} {isBrief} />
+        {#if isBrief ? draft.lan || draft.confinement.isOn : !["container", "endpoint"].includes(draft.template)}
           <ConfinementFields
             bind:draft={draft.confinement}
             isExposed={draft.lan && draft.protocol !== ""}
           />
         {/if}
-        <Environment bind:draft {faults} {tried} />
+        {#if !isBrief}<Environment bind:draft {faults} {tried} />{/if}
         {#if draft.template !== "endpoint"}
           <DataFields
             bind:keeps={draft.data}
@@ -301,8 +306,15 @@
           </p>
         {/if}
       {/if}
-      <PlacementFields bind:draft {faults} {known} />
-      <MoreOptions bind:draft {faults} />
+      {#if isBrief}
+        <p class="guess">
+          <Button small onclick={() => (showsAll = true)}>Show all settings</Button>
+          <span class="quiet">Port, variables, secrets, computer and more</span>
+        </p>
+      {:else}
+        <PlacementFields bind:draft {faults} {known} />
+        <MoreOptions bind:draft {faults} />
+      {/if}
       <Forecast spec={isFaulty || nameError !== undefined ? undefined : currentSpec()} {pin} />
     {:else}
       <Field label="Specification (JSON)" fault={parsed?.fault ?? (tried ? nameError : undefined)}>

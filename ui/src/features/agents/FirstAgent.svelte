@@ -2,9 +2,8 @@
 <script lang="ts">
   import Button from "$design/Button.svelte";
   import Empty from "$design/Empty.svelte";
+  import { demoReason, offersDemo, startDemo } from "$lib/state/demo.svelte";
   import { type FirstTemplate, openAdd } from "$lib/state/ui.svelte";
-
-  import { startSample } from "./sample";
 
   type Props = { reason: string | null; onchoose: (template: FirstTemplate) => void };
   const { reason, onchoose }: Props = $props();
@@ -23,9 +22,20 @@
   {#each choices as { template, label } (template)}
     <Button {reason} onclick={() => onchoose(template)}>{label}</Button>
   {/each}
-  <Button
-    {reason}
-    title="Starts a page that names the computer that serves it"
-    onclick={startSample}>Try a sample</Button
-  >
+  {#if offersDemo()}
+    <p class="demo quiet">
+      New here? See a failover with three computers that all run on this one.
+      <Button reason={demoReason()} onclick={startDemo}>Try the demo</Button>
+    </p>
+  {/if}
 </Empty>
+
+<style>
+  .demo {
+    display: grid;
+    justify-items: center;
+    gap: var(--space-2);
+    width: 100%;
+    margin-top: var(--space-4);
+  }
+</style>

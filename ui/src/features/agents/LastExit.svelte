@@ -5,28 +5,38 @@
   import Copy from "$design/Copy.svelte";
   import type { AgentExit } from "$lib/ipc/bindings";
   import { exitSentence } from "$lib/format/agent";
+  import { ago, formatDateTime } from "$lib/format/time";
+  import { now } from "$lib/state/clock.svelte";
 
-  type Props = { exit: AgentExit };
-  const { exit }: Props = $props();
+  type Props = { exit: AgentExit; at: number | undefined };
+  const { exit, at }: Props = $props();
 
   const text = $derived(exit.tail.join("\n"));
   const sentence = $derived(plainText(exitSentence(exit.reason)));
 </script>
 
 <div class="exit">
-  <p>{sentence.charAt(0).toUpperCase()}{sentence.slice(1)}.</p>
+  <p>
+    {sentence.charAt(0).toUpperCase()}{sentence.slice(1)}.
+    {#if at !== undefined}<time class="quiet">{formatDateTime(at)}, {ago(at, now())}</time>{/if}
+  </p>
   {#if exit.tail.length > 0}
-    <div class="copy"><Copy text={plainText(text)} what="the last output" /></div>
-    <!-- A region that scrolls must be reachable by keyboard. -->
-    <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
-    <pre tabindex="0" aria-label="Last output" role="group"><AnsiText {text} /></pre>
+    <div class="output">
+      <div class="copy"><Copy text={plainText(text)} what="the last output" /></div>
+      <!-- A region that scrolls must be reachable by keyboard. -->
+      <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
+      <pre tabindex="0" aria-label="Last output" role="group"><AnsiText {text} /></pre>
+    </div>
   {/if}
 </div>
 
 <style>
   .exit {
-    position: relative;
     overflow-wrap: anywhere;
+  }
+
+  .output {
+    position: relative;
   }
 
   pre {
@@ -43,7 +53,7 @@
 
   .copy {
     position: absolute;
-    top: calc(var(--line-body) + var(--space-3));
+    top: var(--space-1);
     right: var(--space-1);
   }
 </style>

@@ -25,6 +25,8 @@
     waiting: { label: "Waiting", tone: "idle" },
     running: { label: "In progress", tone: "moving" },
     done: { label: "Done", tone: "ok" },
+    unfinished: { label: "Not finished", tone: "warn" },
+    cancelled: { label: "Cancelled", tone: "idle" },
     failed: { label: "Failed", tone: "bad" },
   } as const satisfies Record<BulkStep["state"], { label: string; tone: Tone }>;
   /** Above this number of agents, only failures are listed. */

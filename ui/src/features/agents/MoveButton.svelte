@@ -69,7 +69,7 @@
         <option value="" disabled={strategy === "pinned"}>Any suitable computer</option>
         {#each nodes.filter(({ id, state }) => state === "alive" || id === pin) as node (node.id)}
           <option value={node.id}
-            >{node.name}{node.id === pin ? " (chosen)" : ""}{excluded.has(node.id)
+            >{node.name}{node.id === pin ? " (preferred)" : ""}{excluded.has(node.id)
               ? " (excluded)"
               : ""}</option
           >

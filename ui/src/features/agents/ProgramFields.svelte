@@ -1,8 +1,7 @@
-<!-- @component Fields of the program: source, image or command, ports and volumes. -->
+<!-- @component Fields of the program: image or command, ports and volumes. -->
 <script lang="ts">
   import CheckField from "$design/CheckField.svelte";
   import Columns from "$design/Columns.svelte";
-  import Field from "$design/Field.svelte";
   import NumberField from "$design/NumberField.svelte";
   import SelectField from "$design/SelectField.svelte";
   import TextField from "$design/TextField.svelte";
@@ -27,8 +26,10 @@
     faults: Faults;
     /** True once the form was submitted. Before that, an empty field shows no error. */
     tried: boolean;
+    /** Hides the fields that most web services do not need. */
+    isBrief: boolean;
   };
-  let { draft = $bindable(), faults, tried }: Props = $props();
+  let { draft = $bindable(), faults, tried, isBrief }: Props = $props();
 
   const COMMANDS = {
     web: {
@@ -72,21 +73,7 @@
   }
 </script>
 
-{#if draft.template === "python"}
-  <Field
-    label="agent.py"
-    hint="JSON-RPC 2.0 on standard input and output, one message per line. The first is initialize. Standard error is the log."
-  >
-    {#snippet children({ id, describedby })}
-      <textarea
-        {id}
-        rows="14"
-        bind:value={draft.source}
-        aria-describedby={describedby}
-        spellcheck="false"></textarea>
-    {/snippet}
-  </Field>
-{:else if draft.template === "endpoint"}
+{#if draft.template === "endpoint"}
   {#if draft.endpointPort === 0}
     <TextField
       label="Address of the {draft.isRemoteMcp ? 'server' : 'API'}"
@@ -138,7 +125,7 @@
         bind:value={() => draft.protocol, setProtocol}
       />
     {/if}
-    {#if draft.protocol !== ""}
+    {#if draft.protocol !== "" && !isBrief}
       <NumberField
         label="Port"
         hint={isContainer
@@ -151,7 +138,7 @@
         placeholder="Automatic"
       />
     {/if}
-    {#if speaksHttp}
+    {#if speaksHttp && !isBrief}
       <TextField
         label="Health check path"
         hint="Restarts the agent if this page fails. Empty: the port must be open."
@@ -160,7 +147,7 @@
         placeholder="e.g. /health"
       />
     {/if}
-    {#if !isContainer}
+    {#if !isContainer && !isBrief}
       <PathField
         label="Working folder"
         kind="folder"

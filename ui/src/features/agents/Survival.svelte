@@ -169,6 +169,7 @@
 
   p {
     min-width: 0;
+    max-width: calc(100% - var(--space-8));
     overflow-wrap: anywhere;
   }
 

@@ -4,6 +4,7 @@
   import Section from "$design/Section.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import VersionDiff from "$features/stacks/VersionDiff.svelte";
+  import { describeChange } from "$lib/format/change";
   import { commandLineOf } from "$lib/format/shell";
   import { ago } from "$lib/format/time";
   import { repeat } from "$lib/state/repeat";
@@ -78,8 +79,13 @@
         {#snippet fields()}
           <ul>
             {#each changes as { field, before, after } (field)}
+              {@const { path, from, to } = describeChange({
+                path: field,
+                from: before ?? "–",
+                to: after ?? "–",
+              })}
               <li>
-                <code>{field}</code> <span class="quiet">{before ?? "–"}</span> → {after ?? "–"}
+                {path}: <span class="quiet">{from}</span> → {to}
               </li>
             {/each}
           </ul>

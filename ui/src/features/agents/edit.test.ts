@@ -64,15 +64,6 @@ test("form keeps typed JSON, and rejects JSON that it cannot show", () => {
   expect(formOf('{ "name": "site", "runtime": { "kind": "program" } }')).toBeUndefined();
 });
 
-test("program written in the panel opens as its source", () => {
-  const source = `print("grüezi")\n`;
-  const spec = toSpec({ ...emptyDraft("python"), source }) as AgentSpec;
-  const after = applyDraft(spec, { ...draftOf(spec), source: "print(1)\n" });
-
-  expect(draftOf(spec)).toMatchObject({ template: "python", source });
-  expect(after.runtime).toMatchObject({ files: [{ contents: btoa("print(1)\n") }] });
-});
-
 test("edit keeps stored files, the options of a container, and the address of an API", () => {
   const runtimes: AgentSpec["runtime"][] = [
     { kind: "program", command: ["./run"], env: {}, files: [], stdio: "log", tree: "ab12" },

@@ -1,6 +1,7 @@
 // Editing of an existing specification. Values that the form does not show are preserved.
 
 import { confinementDraft } from "$features/files/confinement";
+import type { Change } from "$lib/format/change";
 import { pluralize } from "$lib/format/number";
 import { standaloneService } from "$lib/format/project";
 import { shellQuote } from "$lib/format/shell";
@@ -19,9 +20,6 @@ import {
   UNLIMITED_MIB,
   type VolumeRow,
 } from "./spec";
-
-/** Changed value at a path such as `limits.memory_mib`. */
-export type Change = { path: string; from: string; to: string };
 
 type Tree = Record<string, unknown>;
 
@@ -86,7 +84,6 @@ function templateOf({ runtime, ports }: AgentSpec): Template {
   if (runtime.kind === "project") return "container";
   if (runtime.kind === "endpoint") return "endpoint";
   if (runtime.stdio === "mcp" && ports.length === 0) return "mcp";
-  if (sourceOf(runtime) !== undefined && ports.length === 0) return "python";
   return ports[0]?.protocol === "http" ? "web" : "program";
 }
 
@@ -116,7 +113,6 @@ function runtimeDraft(runtime: AgentSpec["runtime"]): Partial<Draft> {
         folder,
         stdio,
         confinement: confinementDraft(runtime.confinement),
-        source: sourceOf(runtime) ?? "",
       };
     }
   }
@@ -129,14 +125,6 @@ const pairsOf = (env: Program["env"] | undefined): Pair[] =>
 function volumeRow(volume: string, externalVolumes: readonly string[]): VolumeRow {
   const [key = "", ...rest] = volume.split(":");
   return { key, value: rest.join(":"), isExternal: externalVolumes.includes(key) };
-}
-
-/** Returns the source of a program that was written in the form. */
-function sourceOf({ command, files }: Program): string | undefined {
-  const [file] = files;
-  if (command.join(" ") !== "python3 agent.py" || files.length !== 1) return undefined;
-  if (file?.path !== "agent.py") return undefined;
-  return new TextDecoder().decode(Uint8Array.from(atob(file.contents), (c) => c.charCodeAt(0)));
 }
 
 /** Inverse of `splitCommand`. */
@@ -200,7 +188,7 @@ export function additionsOf({ paths, secrets }: Draft): Change[] {
   const newSecrets = new Set(filled(secrets).flatMap(({ key, value }) => (value ? [key] : [])));
   return [
     ...paths.map(({ path }) => ({ path, from: "–", to: "copied" })),
-    ...[...newSecrets].map((key) => ({ path: `secret ${key}`, from: "–", to: "new value" })),
+    ...[...newSecrets].map((key) => ({ path: `Secret ${key}`, from: "–", to: "new value" })),
   ];
 }
 

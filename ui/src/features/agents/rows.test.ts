@@ -1,10 +1,11 @@
 // @vitest-environment happy-dom
 import { expect, test } from "vitest";
 
-import type { AgentView, EventKind } from "$lib/ipc/bindings";
+import type { AgentView, EventKind, ProblemView } from "$lib/ipc/bindings";
 
+import { protectionOf } from "./protection";
 import { removedOf } from "./removed";
-import { agentRows } from "./rows";
+import { agentRows, attentionRank, groupsOf } from "./rows";
 
 const agent = (id: string, change: Partial<AgentView> = {}): AgentView => ({
   id,
@@ -80,4 +81,27 @@ test("failed agent shows its last exit, and comes first in a short list", () => 
   expect(names(3)).toEqual(["counter", "echo", "photos"]);
   expect(names(2)).toEqual(["photos", "counter"]);
   expect(agentRows([failed], 1)[0]?.details).toBe("exited with code 1");
+});
+
+test("failing agents come first, and then running ones with a problem", () => {
+  const problems = [
+    { subject: { agent: "notes" }, severity: "warning" },
+    { subject: { agent: "bot" }, severity: "notice" },
+  ] as ProblemView[];
+  const groups = groupsOf([agent("bot"), agent("notes"), failed]);
+
+  expect(groups.map((group) => attentionRank(group, problems))).toEqual([2, 1, 0]);
+});
+
+test("data counts as copied only if a second computer has all of it", () => {
+  const data = (...nodes: string[]) => ({ content: "", nodes, taken: 0, size: 1, pause_us: null });
+  const label = (change: Partial<AgentView>) => protectionOf([agent("a", change)], []).label;
+
+  expect(label({})).toBe("–");
+  expect(label({ data: data() })).toBe("No copy");
+  expect(label({ data: data("n1"), node: null })).toBe("No copy");
+  expect(label({ data: data("n2") })).toBe("Copied");
+  expect(label({ data: data("n2"), unprotected: [{ kind: "path", name: "/srv" }] })).toBe(
+    "Partly copied",
+  );
 });

@@ -1,6 +1,6 @@
 // Agents as table rows. The replicas of a service share one row.
 
-import type { AgentTraffic, AgentView } from "$lib/ipc/bindings";
+import type { AgentTraffic, AgentView, ProblemView } from "$lib/ipc/bindings";
 import {
   addressOf,
   type AgentAddress,
@@ -58,6 +58,23 @@ export function agentRows(agents: readonly AgentView[], maxRows: number): AgentR
     .sort((a, b) => a.rank - b.rank || byName(a.group.id, b.group.id))
     .slice(0, maxRows)
     .map(({ group }) => rowOf(group));
+}
+
+/** Returns the problems of an agent or of its replicas, without notices. */
+export function problemsOf(
+  { id, agents }: AgentGroup,
+  problems: readonly ProblemView[],
+): ProblemView[] {
+  const isOwn = (name: string) => name === id || agents.some((agent) => agent.id === name);
+  return problems.filter(
+    ({ subject, severity }) => severity !== "notice" && "agent" in subject && isOwn(subject.agent),
+  );
+}
+
+/** Returns the place of a row in the list: failing agents, then those with a problem, then the rest. */
+export function attentionRank(group: AgentGroup, problems: readonly ProblemView[]): number {
+  const rank = urgency(worstOf(group.agents));
+  return problemsOf(group, problems).length > 0 ? Math.min(rank, 1) : rank;
 }
 
 /** Returns the rank by which agents are sorted; 0 is the most urgent. */
@@ -137,7 +154,7 @@ export function describeNodes({ agents }: AgentGroup, nodeName: (id: string) => 
   const [{ node, waiting, pin }] = agents;
   if (agents.length > 1) return describeLocation(nodesOf(agents), nodeName);
   if (node === null) return waiting.join("; ") || "–";
-  return pin === node ? `${nodeName(node)} · chosen` : nodeName(node);
+  return pin === node ? `${nodeName(node)} (preferred)` : nodeName(node);
 }
 
 function detailsOf(agent: AgentView): string {

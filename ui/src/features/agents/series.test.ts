@@ -8,11 +8,11 @@ import { totalTraffic } from "./rows";
 import { chartsOf, statusShares } from "./series";
 
 const DAY_MS = 86_400_000;
-const series = (metric: Metric, mean: (number | null)[]): SeriesView => ({
+const series = (metric: Metric, total: number): SeriesView => ({
   metric,
-  mean,
-  min: mean,
-  max: mean,
+  mean: [1],
+  max: [1],
+  summary: { mean: 1, seconds: 1, total, peak: null },
 });
 const agent = (change: Partial<AgentView>) =>
   ({
@@ -32,11 +32,11 @@ test("only agents that take messages have charts of messages", () => {
   expect(chartsOf(builtin)).toContain("agent_messages");
 });
 
-test("status classes have shares only if there were requests", () => {
-  const rates = [series("agent_successes", [1, null, 2]), series("agent_server_errors", [1])];
+test("status classes have the shares of their counts, not of the drawn rates", () => {
+  const rates = [series("agent_successes", 30), series("agent_server_errors", 10)];
 
-  expect(statusShares(rates).map(({ share }) => share)).toEqual([75, 0, 0, 25]);
-  expect(statusShares([series("agent_successes", [0])])).toEqual([]);
+  expect(statusShares(rates).map(({ share }) => share)).toEqual([75, 25]);
+  expect(statusShares([series("agent_successes", 0)])).toEqual([]);
 });
 
 test("key figure fits the kind, and falls back to the time since the start", () => {

@@ -35,14 +35,13 @@ export function chartsOf({ kind, runtime }: Pick<AgentView, "kind" | "runtime">)
   return [...new Set<Metric>([...CHARTS[kind], ...messageCharts, "agent_cpu", "agent_memory"])];
 }
 
-/** Returns the share of each status class in percent; empty without requests. */
+/** Returns the status classes that occurred, with their counts and their shares in percent. */
 export function statusShares(series: readonly SeriesView[]) {
-  const sums = STATUS_CLASSES.map((status) => {
-    const rates = series.find(({ metric }) => metric === status.metric)?.mean ?? [];
-    return { ...status, sum: rates.reduce<number>((sum, rate) => sum + (rate ?? 0), 0) };
-  });
-  const total = sums.reduce((total, { sum }) => total + sum, 0);
-  return total === 0
-    ? []
-    : sums.map(({ sum, ...rest }) => ({ ...rest, share: (100 * sum) / total }));
+  const classes = STATUS_CLASSES.map((status) => ({
+    ...status,
+    total: series.find(({ metric }) => metric === status.metric)?.summary?.total ?? 0,
+  })).filter(({ total }) => total > 0);
+
+  const requests = classes.reduce((sum, { total }) => sum + total, 0);
+  return classes.map((status) => ({ ...status, share: (100 * status.total) / requests }));
 }

@@ -27,18 +27,6 @@ test("base64 keeps every byte, and its decoded size is known", () => {
   expect(decodedSize(text)).toBe(bytes.length);
 });
 
-test("Python source from the form becomes a file of the agent", () => {
-  const { runtime } = toSpec({ ...emptyDraft("python"), source: "print(1)\n" });
-
-  expect(runtime).toEqual({
-    kind: "program",
-    command: ["python3", "agent.py"],
-    env: {},
-    files: [{ path: "agent.py", contents: btoa("print(1)\n"), executable: false }],
-    stdio: "json_rpc",
-  });
-});
-
 test("web service gets a port, a longer start timeout and no memory limit", () => {
   const draft = { ...emptyDraft("web"), name: "site", command: "python3 -m http.server ${PORT}" };
   const health = { path: null, every_ms: 5_000, failures: 3 };
@@ -77,7 +65,7 @@ test("another template keeps the entries, and ignores those that it has no field
   });
   expect(faultsOf(echo)).toEqual({});
   expect(toSpec(echo)).toMatchObject({ runtime: { kind: "builtin" }, ports: [], data: null });
-  expect(switchTemplate(emptyDraft("echo"), "python")).toEqual(emptyDraft("python"));
+  expect(switchTemplate(emptyDraft("echo"), "program")).toEqual(emptyDraft("program"));
 });
 
 test("container has an image, volumes and a port, and programs get secrets", () => {

@@ -25,7 +25,7 @@ import { type AddressDraft, addressDraft, addressFields } from "./addresses";
 import { containerRuntime, withLinkedPorts } from "./container";
 
 /** Kind of the form. `endpoint` edits a shared model server or a hosted API. */
-export type Template = NewTemplate | "endpoint";
+export type Template = NewTemplate | Builtin | "endpoint";
 
 /** Row of two fields. */
 export type Pair = { key: string; value: string };
@@ -37,7 +37,6 @@ export type PickedPath = { path: string; isFolder: boolean; unpacks: boolean };
 export type Draft = {
   template: Template;
   name: string;
-  source: string;
   command: string;
   files: readonly SpecFile[];
   /** Large files of the agent in the content store; empty without them. */
@@ -117,39 +116,8 @@ export const MAX_FILES_SIZE = 1_048_576;
 /** Memory limit above the memory of any machine. */
 export const UNLIMITED_MIB = 1_048_576;
 
-export const PYTHON_SOURCE = `#!/usr/bin/env python3
-"""A Covey agent: one JSON-RPC 2.0 message per line, in and out."""
-import json
-import sys
-
-
-def greet(name="world"):
-    return {"text": f"Hello, {name}!"}
-
-
-METHODS = {"initialize": lambda **_: {}, "greet": greet}
-
-for line in sys.stdin:
-    message = json.loads(line)
-    method = METHODS.get(message.get("method"))
-    if message.get("method") == "shutdown":
-        break
-    if "id" not in message:
-        continue  # a notification has no response
-    answer = {"jsonrpc": "2.0", "id": message["id"]}
-    try:
-        if method is None:
-            answer["error"] = {"code": -32601, "message": "no such method"}
-        else:
-            answer["result"] = method(**(message.get("params") or {}))
-    except Exception as error:
-        print(f"failed: {error!r}", file=sys.stderr)  # seen in the log
-        answer["error"] = {"code": -32000, "message": str(error)}
-    print(json.dumps(answer), flush=True)
-`;
-
 export function isBuiltin(template: Template): template is Builtin {
-  return !["web", "program", "container", "mcp", "python", "endpoint"].includes(template);
+  return !["web", "program", "container", "mcp", "endpoint"].includes(template);
 }
 
 /** Default start timeout. Servers take longer to listen than agents to respond. */
@@ -163,12 +131,11 @@ export const defaultStopTimeoutMs = (draft: Pick<Draft, "class">): number =>
 export const MAX_STOP_MS = 365 * 86_400_000;
 
 export function emptyDraft(template: Template): Draft {
-  const isUserProgram = !isBuiltin(template) && template !== "python";
+  const isUserProgram = !isBuiltin(template);
   const protocol = template === "web" || template === "container" ? "http" : "";
   return {
     template,
-    name: isUserProgram ? "" : template === "python" ? "greeter" : template,
-    source: PYTHON_SOURCE,
+    name: isUserProgram ? "" : template,
     command: "",
     files: [],
     tree: "",
@@ -194,7 +161,7 @@ export function emptyDraft(template: Template): Draft {
     healthMs: null,
     data: false,
     secrets: [],
-    capabilities: template === "python" ? "greet" : "",
+    capabilities: "",
     policy: "permanent",
     memoryMib: isUserProgram ? null : 512,
     cpuPercent: null,
@@ -398,12 +365,6 @@ function runtime(draft: Draft): SpecDraft["runtime"] {
     case "bidder":
     case "delegate":
       return { kind: "builtin", agent: draft.template };
-    case "python": {
-      const contents = base64(new TextEncoder().encode(draft.source));
-      const file = { path: "agent.py", contents, executable: false };
-      const command = ["python3", "agent.py"];
-      return { kind: "program", command, env, files: [file], stdio: "json_rpc", ...confinement };
-    }
     case "endpoint": {
       const url = draft.url.trim();
       return { kind: "endpoint", port: draft.endpointPort, ...(url === "" ? {} : { url }) };

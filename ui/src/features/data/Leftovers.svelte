@@ -31,7 +31,7 @@
 </script>
 
 {#if leftovers.length > 0}
-  <Section title="Leftover files" card={!isJob}>
+  <Section title={isJob ? "Files that the job wrote" : "Leftover files"} card={!isJob}>
     {#if !isJob && leftovers.some(({ expires }) => expires !== null)}
       <p class="quiet">
         {origin} wrote these files in earlier runs. Without “Keep the files that it writes”, each start
@@ -64,7 +64,7 @@
   {@const id = downloadId}
   <FolderDialog
     title="Download"
-    sentence="Saves the leftover files in a new or empty folder."
+    sentence="Saves the files in a new or empty folder."
     action="Download"
     computer="this computer"
     first="~/Downloads/{isJob ? 'job-' : ''}{origin}-{id}"

@@ -7,13 +7,14 @@
   import Modal from "$design/Modal.svelte";
   import Segments from "$design/Segments.svelte";
   import { describeSize, shortSnapshot } from "$lib/format/data";
-  import { commandLineOf, shellQuote } from "$lib/format/shell";
+  import { commandLineOf } from "$lib/format/shell";
   import { formatTime } from "$lib/format/time";
   import type { SnapshotView } from "$lib/ipc/bindings";
   import { discard, restore } from "$lib/state/data";
 
   import ChangeTable from "./ChangeTable.svelte";
   import FileTable from "./FileTable.svelte";
+  import RestoreFile from "./RestoreFile.svelte";
 
   type Props = {
     name: string;
@@ -43,20 +44,14 @@
   const line = $derived(commandLineOf("data.restore", name, shortSnapshot(id)));
   let part = $state<"changes" | "files">(untrack(() => (compareTo ? "changes" : "files")));
 
-  function restoreAndClose(path?: string) {
-    void restore(name, id, when, path);
+  function restoreAndClose() {
+    void restore(name, id, when);
     onclose();
   }
 </script>
 
 {#snippet restorePath(path: string)}
-  <Confirm
-    action="Restore {path.slice(path.lastIndexOf('/') + 1)}"
-    sentence="Stops {name}, puts back {path} as of {when}, and starts it again if it ran. A database comes back with its journal. All other files stay as they are."
-    {reason}
-    line="{line} --path {shellQuote(path)}"
-    onconfirm={() => restoreAndClose(path)}>Restore…</Confirm
-  >
+  <RestoreFile {name} {id} {when} {path} {reason} onstart={onclose} />
 {/snippet}
 
 <Modal title="Snapshot of {when}" wide {onclose}>

@@ -14,6 +14,7 @@
   import { download, exportData, followHistory, putFolder } from "$lib/state/data";
 
   import Conflict from "./Conflict.svelte";
+  import DeletedFiles from "./DeletedFiles.svelte";
   import FolderDialog from "./FolderDialog.svelte";
   import SnapshotDialog from "./SnapshotDialog.svelte";
   import SnapshotTable from "./SnapshotTable.svelte";
@@ -36,7 +37,7 @@
   const { name, shows, now, nodeName, computer, reason }: Props = $props();
 
   type Dialog =
-    | { kind: "put" | "export" }
+    | { kind: "put" | "export" | "deleted" }
     | { kind: "snapshot"; snapshot: SnapshotView }
     | { kind: "download"; snapshot: SnapshotView; path: string };
 
@@ -86,7 +87,12 @@
     {/if}
     {#if snapshots.length > 0}
       <p class="quiet">
-        To get back a deleted or changed file, open a snapshot from before that happened.
+        {#if newest !== undefined}<Button
+            small
+            {reason}
+            onclick={() => (dialog = { kind: "deleted" })}>Find a deleted file…</Button
+          >{/if}
+        To undo a change to a file, open a snapshot from before that happened.
       </p>
       <SnapshotTable {snapshots} {now} {nodeName} {reason} onopen={open} />
     {:else}
@@ -132,6 +138,8 @@
     onsubmit={(folder) => download(name, snapshot.id, path, folder)}
     {onclose}
   />
+{:else if dialog?.kind === "deleted"}
+  <DeletedFiles {name} {snapshots} {now} reason={changeReason} {onclose} />
 {:else if dialog?.kind === "put"}
   <FolderDialog
     title="Put a folder into {name}"

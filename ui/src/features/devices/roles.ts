@@ -6,7 +6,7 @@ export const DEVICE_ROLES = {
   observer: { label: "Observer", hint: "Sees computers, agents, their logs and settings." },
   responder: {
     label: "Responder",
-    hint: "Also answers questions and alerts, and stops and restarts agents.",
+    hint: "Also answers questions, bids, dismisses problems, and stops and restarts agents.",
   },
   operator: {
     label: "Operator",

@@ -21,12 +21,12 @@
 {#if isExposed && !draft.isOn}
   <p class="proposal">
     A flaw in this program would open all your files to everybody on the network.
-    <Button small onclick={() => (draft.isOn = true)}>Confine it</Button>
+    <Button small onclick={() => (draft.isOn = true)}>Block access</Button>
   </p>
 {/if}
 <CheckField
-  label="Confine the program"
-  hint="It cannot read or change your files. It then runs only on Linux 6.12 or later."
+  label="Block access to my files"
+  hint="Runs the program in a sandbox, which needs Linux 6.12 or later."
   bind:checked={draft.isOn}
 />
 {#if draft.isOn}

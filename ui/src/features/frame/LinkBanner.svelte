@@ -42,9 +42,9 @@
       </p>
     {:else}
       <p>
-        <strong>Access token missing or invalid.</strong>
-        It may have been replaced. Reload this page if another tab is still connected; otherwise open
-        Covey again on its computer.
+        <strong>This browser is not signed in.</strong>
+        Run <code>covey open</code> on this computer, or open the Covey app. If another tab is still connected,
+        reload this page.
       </p>
     {/if}
   </div>

@@ -2,16 +2,17 @@
 <script lang="ts">
   import X from "@lucide/svelte/icons/x";
 
+  import { plainText } from "$design/ansi";
   import Button from "$design/Button.svelte";
   import StatusMark from "$design/StatusMark.svelte";
-  import { dismiss, notices } from "$lib/state/notices.svelte";
+  import { dismiss, NOTICE_LABELS, notices } from "$lib/state/notices.svelte";
 </script>
 
 <ol aria-live="polite" aria-label="Notices">
   {#each notices() as notice (notice.id)}
     <li>
-      <StatusMark tone={notice.tone} label={notice.tone === "ok" ? "Done" : "Failed"} bare />
-      <span class="text">{notice.text}</span>
+      <StatusMark tone={notice.tone} label={NOTICE_LABELS[notice.tone]} bare />
+      <span class="text">{plainText(notice.text)}</span>
       {#if notice.undo}
         <Button
           small

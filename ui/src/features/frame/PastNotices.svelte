@@ -1,9 +1,10 @@
 <!-- @component Notices since the panel was opened, newest first, with the code of each failure. -->
 <script lang="ts">
+  import { plainText } from "$design/ansi";
   import Modal from "$design/Modal.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import { timeOfDay } from "$lib/format/time";
-  import { pastNotices } from "$lib/state/notices.svelte";
+  import { NOTICE_LABELS, pastNotices } from "$lib/state/notices.svelte";
 
   type Props = { onclose: () => void };
   const { onclose }: Props = $props();
@@ -14,9 +15,9 @@
     {#each pastNotices() as { id, at, tone, text, code } (id)}
       <li>
         <time class="number quiet">{timeOfDay(at)}</time>
-        <StatusMark {tone} label={tone === "ok" ? "Done" : "Failed"} bare />
+        <StatusMark {tone} label={NOTICE_LABELS[tone]} bare />
         <span
-          >{text}{#if code}&nbsp;<code>{code}</code>{/if}</span
+          >{plainText(text)}{#if code}&nbsp;<code>{code}</code>{/if}</span
         >
       </li>
     {:else}

@@ -44,7 +44,7 @@
   /** Pages that a phone offers without the button More. */
   const PHONE_PAGES: readonly Page[] = ["home", "agents", "jobs", "computers"];
   /** Nouns of the counts that do not count the rows of their page. Only problems are red. */
-  const NOUNS: Partial<Record<Page, string>> = { home: "problem", load: "alert" };
+  const NOUNS: Partial<Record<Page, string>> = { home: "problem" };
 
   /** True while a phone shows all pages. Each navigation resets it. */
   let isExpanded = $derived.by(() => {

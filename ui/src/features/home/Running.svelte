@@ -16,7 +16,7 @@
   type Props = { node: string; agents: readonly AgentView[]; scene: Scene };
   const { node, agents, scene }: Props = $props();
 
-  const MAX_AGENTS = 6;
+  const MAX_AGENTS = 12;
   const MAX_MAPS = 2;
 
   let isOpen = $state(false);

@@ -2,24 +2,20 @@
 <script lang="ts">
   import ShieldCheck from "@lucide/svelte/icons/shield-check";
 
+  import { pluralize } from "$lib/format/number";
   import { coarseSpan } from "$lib/format/time";
   import type { AgentView } from "$lib/ipc/bindings";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
 
   import Chip from "./Chip.svelte";
-  import More from "./More.svelte";
-  import { mostImportant, rowLimit } from "./picture";
+  import { mostImportant } from "./picture";
   import type { Scene } from "./scene";
 
   type Props = { agents: readonly AgentView[]; scene: Scene };
   const { agents, scene }: Props = $props();
 
-  const MAX_AGENTS = 3;
-
-  const id = $props.id();
   let isOpen = $state(false);
-  const limit = $derived(rowLimit(agents.length, MAX_AGENTS));
   const isPointed = ({ node }: AgentView) => node === scene.pointed;
   const hasSnapshot = ({ takeover }: AgentView) => takeover?.snapshot_at !== undefined;
 
@@ -30,10 +26,10 @@
   }
 </script>
 
-<div>
-  <p {id} class="quiet">Ready to take over</p>
-  <ul aria-labelledby={id}>
-    {#each mostImportant(agents, isOpen ? Infinity : limit, hasSnapshot) as agent (agent.id)}
+<details bind:open={isOpen}>
+  <summary class="quiet">Ready to take over {pluralize(agents.length, "agent")}</summary>
+  <ul aria-label="Ready to take over">
+    {#each isOpen ? mostImportant(agents, Infinity, hasSnapshot) : [] as agent (agent.id)}
       <Chip
         name={agent.id}
         figure={describe(agent)}
@@ -42,21 +38,21 @@
       >
     {/each}
   </ul>
-  <More hidden={agents.length - limit} bind:isOpen />
-</div>
+</details>
 
 <style>
-  div,
   ul {
     display: grid;
     gap: var(--size-meter);
   }
 
-  div {
+  details {
     margin-top: auto;
   }
 
-  p {
+  summary {
+    padding-block: var(--space-1);
+    cursor: pointer;
     font-size: var(--text-tiny);
     line-height: var(--line-tight);
   }

@@ -1,5 +1,6 @@
-<!-- @component Work in progress: maps of jobs, workflows, sessions and auctions. -->
+<!-- @component Work in progress: reservations, maps of jobs, workflows, sessions and auctions. -->
 <script lang="ts">
+  import CalendarClock from "@lucide/svelte/icons/calendar-clock";
   import Gavel from "@lucide/svelte/icons/gavel";
   import MessagesSquare from "@lucide/svelte/icons/messages-square";
   import Play from "@lucide/svelte/icons/play";
@@ -7,12 +8,16 @@
 
   import Button from "$design/Button.svelte";
   import { count, pluralize } from "$lib/format/number";
+  import { reservedTime, targetName } from "$lib/format/reservation";
   import { sessionTitle } from "$lib/format/session";
   import { coarseSpan } from "$lib/format/time";
-  import type { MapView } from "$lib/ipc/bindings";
+  import type { MapView, ReservationView } from "$lib/ipc/bindings";
   import { operatorReason } from "$lib/state/actions";
   import { formatRoute } from "$lib/state/address";
+  import { now } from "$lib/state/clock.svelte";
+  import { cluster } from "$lib/state/cluster.svelte";
   import { overview } from "$lib/state/overview.svelte";
+  import { reservations } from "$lib/state/reservations.svelte";
   import { go, pageHref } from "$lib/state/route.svelte";
 
   import Entry from "./Entry.svelte";
@@ -23,6 +28,7 @@
 
   let isOpen = $state(false);
   const entries = $derived([
+    ...reservations.current.filter(({ phase }) => phase === "active").map(describeReservation),
     ...overview.maps.map(describeMap),
     ...overview.workflows.map(({ name, state, ended, total, elapsed_ms }) => ({
       icon: Workflow,
@@ -48,8 +54,21 @@
       aside: `closes in ${coarseSpan(remaining_ms ?? 0)}`,
       progress: null,
     })),
+    ...reservations.current.filter(({ phase }) => phase === "booked").map(describeReservation),
   ]);
   const limit = $derived(rowLimit(entries.length, MAX_ENTRIES));
+
+  function describeReservation(view: ReservationView) {
+    const holder = view.holder === cluster.status?.node ? "you" : cluster.nodeName(view.holder);
+    return {
+      icon: CalendarClock,
+      name: targetName(view.terms.target, (id) => cluster.nodeName(id)),
+      href: pageHref("auctions"),
+      text: `reserved for ${holder}`,
+      aside: reservedTime(view, now()),
+      progress: null,
+    };
+  }
 
   function describeMap({ name, total, succeeded, failed, running, remaining_ms }: MapView) {
     const isRunning = Object.values(running).some(Boolean);

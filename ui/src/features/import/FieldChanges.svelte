@@ -1,5 +1,6 @@
 <!-- @component Fields of an agent or a schedule that a file changes. -->
 <script lang="ts">
+  import { describeChange } from "$lib/format/change";
   import type { FieldChange } from "$lib/ipc/bindings";
 
   type Props = { changes: readonly FieldChange[] };
@@ -7,7 +8,12 @@
 </script>
 
 {#each changes as { field, before, after }, index (index)}
-  <p><code>{field}</code>: {before ?? "none"} → {after ?? "none"}</p>
+  {@const { path, from, to } = describeChange({
+    path: field,
+    from: before ?? "none",
+    to: after ?? "none",
+  })}
+  <p>{path}: {from} → {to}</p>
 {/each}
 
 <style>

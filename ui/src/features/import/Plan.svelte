@@ -8,6 +8,8 @@
   import { operatorReason } from "$lib/state/actions";
   import { fileName, type ImportFile } from "$lib/state/import";
   import { secrets } from "$lib/state/secrets.svelte";
+  import { notify } from "$lib/state/notices.svelte";
+  import { Place } from "$lib/state/place";
 
   import { ImportDraft } from "./draft.svelte";
   import { isFirstStart, sentencesOf, stackWordsOf, summaryOf } from "./plan";
@@ -74,8 +76,14 @@
     event.preventDefault();
     if (reason !== null) return;
 
+    const place = new Place();
     await draft.start();
-    if (draft.outcomes?.every(({ error }) => error === null)) onapplied?.();
+    place.finishDialog(draft.error, () => undefined);
+    if (!draft.outcomes?.every(({ error }) => error === null)) return;
+
+    if (!place.isDialogOpen())
+      notify("ok", `Applied ${draft.outcomes.map(({ name }) => name).join(", ")}`);
+    onapplied?.();
   }
 </script>
 

@@ -14,7 +14,7 @@
 
   import type { ImportDraft } from "./draft.svelte";
   import FieldChanges from "./FieldChanges.svelte";
-  import { addressesOf, workloadOf } from "./plan";
+  import { addressesOf, isCancelled, workloadOf } from "./plan";
 
   type Props = { agent: ImportedAgent; draft: ImportDraft; onclose: () => void };
   const { agent, draft, onclose }: Props = $props();
@@ -45,6 +45,7 @@
     const outcome = draft.outcomes?.find(
       ({ name, subject }) => subject === "agent" && name === spec.name,
     );
+    if (outcome && isCancelled(outcome)) return { tone: "idle", label: "Cancelled" };
     if (outcome?.error) {
       const detail = [outcome.error, view?.last_exit?.tail.at(-1)].filter(Boolean).join(" ");
       return { tone: "bad", label: "Failed", detail };

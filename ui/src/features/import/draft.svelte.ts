@@ -14,7 +14,7 @@ import { notify } from "$lib/state/notices.svelte";
 import { secrets } from "$lib/state/secrets.svelte";
 import { applyStack, planStack } from "$lib/state/stackText";
 
-import { needsOf } from "./plan";
+import { needsOf, isCancelled } from "./plan";
 
 /** Debounce delay: longer than most pauses between letters. */
 const DEBOUNCE_MS = 300;
@@ -173,6 +173,7 @@ export class ImportDraft {
     }
     if (this.error !== undefined) this.before = undefined;
     const failure = this.outcomes?.find(({ error }) => error !== null);
-    if (failure) notify("bad", `Covey stopped at ${failure.name}. ${failure.error ?? ""}`);
+    if (failure && !isCancelled(failure))
+      notify("bad", `Covey stopped at ${failure.name}. ${failure.error ?? ""}`);
   }
 }

@@ -153,10 +153,16 @@ export function stackWordsOf(
   const label = `${button} ${step.name}`;
   if (outcomes === undefined) return { label, summary: `Covey ${planned} the stack ${step.name}.` };
 
+  if (outcomes.some(isCancelled)) return { label, summary: "You cancelled the copy." };
+
   const hasFailed = outcomes.some(({ error }) => error !== null);
   const failure = `Covey could not ${button.toLowerCase()} ${step.name}.`;
   return { label, summary: hasFailed ? failure : `${step.name} ${done}.` };
 }
+
+/** Returns `true` for a step that has ended because a user cancelled the copy of its data. */
+export const isCancelled = ({ error }: ImportOutcome): boolean =>
+  error?.toLowerCase().includes("the copy was cancelled") ?? false;
 
 /** Texts of each action, before and after it was taken. */
 const ACTIONS = {

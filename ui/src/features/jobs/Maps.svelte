@@ -88,6 +88,10 @@
             <Button small reason={operatorReason()} onclick={() => maps.resume(map)}>
               {map.kind === "map" ? "Resume" : "Run again"}
             </Button>
+          {:else if map.can_repeat}
+            <Button small reason={operatorReason()} onclick={() => maps.runAgain(map)}
+              >Run again</Button
+            >
           {/if}
         {/snippet}
         <code class={{ clip: !isOpen }}

@@ -16,10 +16,10 @@
   import { appearance } from "$lib/state/appearance.svelte";
   import type { Interval } from "$lib/state/period";
 
-  import { optionsOf, sizeOf } from "./chart";
+  import { LAYER_ORDER, optionsOf, sizeOf } from "./chart";
   import { cursor } from "./cursor.svelte";
   import { stepAt } from "./heat";
-  import { type ChartDetails, summarise } from "./summary";
+  import { type ChartDetails, describePeak, formatOverall, nameOverall } from "./summary";
 
   type Props = {
     series: SeriesView;
@@ -28,12 +28,22 @@
     /** Selected time; null: now. */
     moment?: number | null;
     details?: ChartDetails;
+    showsPeak?: boolean;
     /** Receives the time span that the user dragged over. */
     onzoom?: (interval: Interval) => void;
     /** Receives the time that the user clicked. */
     onpick?: ((time: number) => void) | undefined;
   };
-  const { series, from, stepS, moment = null, details, onzoom, onpick }: Props = $props();
+  const {
+    series,
+    from,
+    stepS,
+    moment = null,
+    details,
+    showsPeak,
+    onzoom,
+    onpick,
+  }: Props = $props();
 
   const schemes = [
     "prefers-color-scheme: dark",
@@ -56,11 +66,14 @@
     to: timeOfStep(steps),
     top: details?.top ?? scaleMax(unit, series.max),
   });
+  const blank = $derived(series.mean.map(() => null));
+  const isStacked = $derived(details?.layers !== undefined);
   const columns = $derived<uPlot.AlignedData>([
     series.mean.map((_, step) => timeOfStep(step + 0.5)),
     series.max,
     series.mean,
-    second?.series.mean ?? series.mean.map(() => null),
+    ...LAYER_ORDER.map((layer) => details?.layers?.[layer] ?? blank),
+    second?.series.mean ?? blank,
   ]);
   const marked = $derived(stepAt({ from, step_s: stepS, steps }, cursor.time ?? moment));
   const lines = $derived([{ label, series }, ...(second ? [second] : [])]);
@@ -68,20 +81,20 @@
   const canZoom = $derived(onzoom !== undefined);
 
   function describe({ label, series }: { label: string; series: SeriesView }): string {
-    const summary = summarise(series);
-    if (summary === null) return `${label}: no data`;
-    const [last, mean, peak] = [summary.last, summary.mean, summary.peak].map((value) =>
-      formatMetric(unit, value),
+    if (series.summary === null) return `${label}: no data`;
+    const last = formatMetric(
+      unit,
+      series.mean.findLast((value) => value !== null),
     );
-    const time = formatTime(timeOfStep(summary.peakStep), Date.now());
-    return `${label}: last ${last ?? ""}, average ${mean ?? ""}, highest ${peak ?? ""} at ${time}`;
+    const figures = `${label}: last ${last}, ${nameOverall(series)} ${formatOverall(series)}`;
+    return [figures, describePeak(series, Date.now()) ?? []].flat().join(". ");
   }
 
   $effect(() => {
     void [appearance(), schemes.map((scheme) => scheme.current)];
     if (!area || !probe || !hasWidth) return;
     const onselect = canZoom ? (from: number, to: number) => onzoom?.({ from, to }) : null;
-    const look = { probe, unit, onselect, bounds: () => untrack(() => bounds) };
+    const look = { probe, unit, isStacked, onselect, bounds: () => untrack(() => bounds) };
     const parent = area;
     const created = untrack(() => new uPlot(optionsOf({ ...look, width }), columns, parent));
     const timeAt = ({ clientX }: MouseEvent) =>
@@ -115,18 +128,17 @@
   <figcaption>
     {#each lines as line, index (index)}
       <span class="line">
-        {#if second}<i class={{ second: index > 0 }}></i>{/if}
+        {#if second}<i class={{ second: index > 0, stacked: isStacked }}></i>{/if}
         {line.label}
         <strong class="number">
-          {formatMetric(
-            unit,
-            marked === null ? summarise(line.series)?.mean : line.series.mean[marked],
-          )}
+          {marked === null
+            ? formatOverall(line.series)
+            : formatMetric(unit, line.series.mean[marked])}
         </strong>
       </span>
     {/each}
     <span class="when number quiet">
-      {marked === null ? "average" : formatTime(timeOfStep(marked), Date.now())}
+      {marked === null ? nameOverall(series) : formatTime(timeOfStep(marked), Date.now())}
     </span>
   </figcaption>
   <div class="plot">
@@ -137,9 +149,10 @@
       bind:this={area}
       bind:clientWidth={width}
     ></div>
-    {#if summarise(series) === null}<p class="none quiet">No data in this time range</p>{/if}
+    {#if series.summary === null}<p class="none quiet">No data in this time range</p>{/if}
     <span class="probe" bind:this={probe}></span>
   </div>
+  {#if showsPeak}<p class="when quiet">{describePeak(series, Date.now())}</p>{/if}
 </figure>
 
 <style>
@@ -170,11 +183,16 @@
     vertical-align: middle;
   }
 
+  i.stacked {
+    border-color: var(--color-status-idle);
+  }
+
   i.second {
     border-top: var(--border-focus) dashed var(--color-series-second);
   }
 
   .when {
+    width: fit-content;
     margin-left: auto;
     font-size: var(--text-tiny);
   }

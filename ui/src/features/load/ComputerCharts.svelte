@@ -5,13 +5,12 @@
 
   import Chart from "./Chart.svelte";
   import PeriodPicker from "./PeriodPicker.svelte";
-  import { chartsOf } from "./summary";
+  import { chartsOf, describeCopy } from "./summary";
   import Workloads from "./Workloads.svelte";
 
   type Props = { node: string };
   const { node }: Props = $props();
 
-  const MAX_WORKLOADS = 5;
   const history = new LoadHistory();
   let period = $state.raw(DEFAULT_PERIOD);
 
@@ -19,6 +18,7 @@
   const nodeId = $derived(node);
   const view = $derived(history.view);
   const computer = $derived(view?.computers.find((computer) => computer.node === nodeId));
+  const copyNote = $derived(computer && describeCopy(computer, Date.now()));
 
   $effect(() => history.follow(period, nodeId));
 
@@ -30,18 +30,26 @@
 <div class="history" aria-busy={history.isLoading}>
   <PeriodPicker {period} {view} onchange={(chosen) => (period = chosen)} />
   {#if history.fault !== null}<p role="alert">{history.fault}</p>{/if}
+  {#if copyNote}<p class="quiet">{copyNote}</p>{/if}
   {#if view === undefined || computer === undefined}
     {#if history.fault === null}<p class="quiet" role="status">Loading…</p>{/if}
-  {:else if !computer.answered}
-    <p class="quiet">{computer.name} keeps its own history, and cannot be reached now.</p>
+  {:else if !computer.answered && !copyNote}
+    <p class="quiet">{computer.name} is offline, and no other computer has its history.</p>
   {:else if computer.series.length === 0}
-    <p class="quiet">{computer.name} measured nothing in this time range.</p>
+    <p class="quiet">No data in this time range.</p>
   {:else}
     <div class="charts">
-      {#each chartsOf(computer, [computer]) as { series, details } (details.label)}
-        <Chart {series} {details} from={view.from} stepS={view.step_s} {onzoom} />
+      {#each chartsOf(computer, [computer]) as { series, details }, index (details.label)}
+        <Chart
+          {series}
+          {details}
+          from={view.from}
+          stepS={view.step_s}
+          {onzoom}
+          showsPeak={details.layers !== undefined}
+        />
+        {#if index === 0}<Workloads {computer} />{/if}
       {/each}
-      <Workloads {computer} limit={MAX_WORKLOADS} />
     </div>
   {/if}
 </div>

@@ -1,14 +1,13 @@
 <!-- @component One computer among several side by side: its charts, and what kept it busy. -->
 <script lang="ts">
   import type { ComputerLoad, LoadView } from "$lib/ipc/bindings";
-  import { formatMetric } from "$lib/format/metric";
-  import { formatTime } from "$lib/format/time";
   import { StepLoad } from "$lib/state/load.svelte";
   import type { Interval } from "$lib/state/period";
   import { nodeHref } from "$lib/state/route.svelte";
 
   import Chart from "./Chart.svelte";
-  import { chartsOf, describeCause, type LoadChart, seriesOf, summarise } from "./summary";
+  import { chartsOf, describeCopy, describePeak, type LoadChart, seriesOf } from "./summary";
+  import { causeOf } from "./shares";
   import Workloads from "./Workloads.svelte";
 
   type Props = {
@@ -24,23 +23,32 @@
   const { computer, view, badge, moment, momentLoad, onzoom, onpick }: Props = $props();
   const id = $props.id();
 
-  const MAX_WORKLOADS = 4;
+  /** Seconds in which the cause of a peak is searched. A burst often peaks in its first second. */
+  const CAUSE_SECONDS = 6;
 
   const charts = $derived(chartsOf(computer, view.computers));
-  const cpu = $derived(summarise(seriesOf(computer, "cpu")));
-  const peakTime = $derived(view.from + (cpu?.peakStep ?? 0) * view.step_s * 1_000);
+  const cpu = $derived(seriesOf(computer, "cpu"));
+  const peak = $derived(cpu && describePeak(cpu, Date.now()));
+  const copyNote = $derived(describeCopy(computer, Date.now()));
 
   const peakLoad = new StepLoad();
   // Each poll replaces the props, so only a change of these values may read the peak again.
   const node = $derived(computer.node);
-  const stepS = $derived(view.step_s);
+  const peakTime = $derived(cpu?.summary?.peak?.at);
+  /** The cause of a fresh peak is complete only after the following step. */
+  const isPeakFresh = $derived(
+    (peakTime ?? 0) >= view.from + (view.steps - 2) * view.step_s * 1_000,
+  );
   const peakCause = $derived.by(() => {
     const load = peakLoad.get(node);
-    const cause = load === undefined ? null : describeCause(load);
-    return cause === null ? "" : `, when ${cause}`;
+    const cause = load && causeOf(load);
+    return cause ? `, busy with ${cause.name}` : "";
   });
 
-  $effect(() => peakLoad.read(peakTime, stepS, node));
+  $effect(() => {
+    void isPeakFresh;
+    return peakTime === undefined ? undefined : peakLoad.read(peakTime, 1, node, CAUSE_SECONDS);
+  });
 </script>
 
 {#snippet chart({ series, details }: LoadChart)}
@@ -51,21 +59,18 @@
   <header>
     <h2 {id}><a href={nodeHref(computer.node)}>{computer.name}</a></h2>
     {#if badge !== null}<span class="badge">{badge}</span>{/if}
-    {#if cpu}
-      <button title="Show what happened then" onclick={() => onpick(peakTime)}>
-        Peak of {formatMetric("percent", Math.round(cpu.peak))} at {formatTime(
-          peakTime,
-          Date.now(),
-        )}{peakCause}
-      </button>
+    {#if copyNote}<p class="quiet">{copyNote}</p>{/if}
+    {#if peak && peakTime !== undefined}
+      <button title="Show what happened then" onclick={() => onpick(peakTime)}
+        >{peak}{peakCause}</button
+      >
     {/if}
   </header>
   {#if charts[0]}
     {@render chart(charts[0])}
     <Workloads
-      computer={momentLoad ?? computer}
-      at={momentLoad === undefined ? null : moment}
-      limit={MAX_WORKLOADS}
+      {computer}
+      moment={momentLoad && moment !== null ? { at: moment, load: momentLoad } : null}
     />
     <div class="charts">
       {#each charts.slice(1) as entry (entry.details.label)}{@render chart(entry)}{/each}
@@ -90,8 +95,14 @@
   header {
     display: grid;
     grid-template-columns: minmax(0, 1fr) auto;
+    align-content: start;
     align-items: center;
     gap: 0 var(--space-2);
+  }
+
+  p {
+    grid-column: 1 / -1;
+    font-size: var(--text-small);
   }
 
   h2 {

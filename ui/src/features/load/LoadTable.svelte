@@ -1,10 +1,11 @@
-<!-- @component The charts of computers as a table: average and highest value of each measurement. -->
+<!-- @component The charts of computers as a table: average or total, and peak, of each measurement. -->
 <script lang="ts">
   import Table from "$design/Table.svelte";
   import type { ComputerLoad } from "$lib/ipc/bindings";
   import { formatMetric, METRICS } from "$lib/format/metric";
 
-  import { CHART_LINES, seriesOf, summarise, workloadRows } from "./summary";
+  import { CHART_LINES, formatOverall, seriesOf } from "./summary";
+  import { notableWorkloads } from "./shares";
 
   type Props = { computers: readonly ComputerLoad[] };
   const { computers }: Props = $props();
@@ -18,8 +19,8 @@
   );
 
   function busyWith(computer: ComputerLoad): string {
-    if (!computer.answered) return "Cannot be reached";
-    const rows = workloadRows(computer, MAX_WORKLOADS).filter(({ kind }) => kind !== "rest");
+    if (!computer.answered && computer.copy_until === null) return "Cannot be reached";
+    const rows = notableWorkloads(computer).slice(0, MAX_WORKLOADS);
     return rows.map(({ name }) => name).join(", ") || "–";
   }
 </script>
@@ -42,12 +43,12 @@
           <tr>
             <th scope="row">{computer.name}</th>
             {#each metrics as metric (metric)}
-              {@const summary = summarise(seriesOf(computer, metric))}
+              {@const series = seriesOf(computer, metric)}
               {@const { unit } = METRICS[metric]}
               <td class="number">
-                {#if summary}
-                  {formatMetric(unit, summary.mean)}
-                  <span class="quiet">peak {formatMetric(unit, summary.peak)}</span>
+                {#if series}
+                  {formatOverall(series)}
+                  <span class="quiet">peak {formatMetric(unit, series.summary?.peak?.value)}</span>
                 {:else}–{/if}
               </td>
             {/each}

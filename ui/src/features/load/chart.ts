@@ -6,6 +6,8 @@ import type { MetricUnit } from "$lib/ipc/bindings";
 import { formatMetric } from "$lib/format/metric";
 import { dayOfYear, minuteOfDay, timeOfDay } from "$lib/format/time";
 
+import { MAX_LAYERS } from "./shares";
+
 type Values = readonly (number | null | undefined)[];
 
 const HEIGHT = 112;
@@ -48,6 +50,7 @@ type ChartLook = {
   probe: HTMLElement;
   width: number;
   unit: MetricUnit;
+  isStacked: boolean;
   /** Returns the ends of the time axis, and the top of the scale. */
   bounds: () => { from: number; to: number; top: number };
   /** Receives a dragged time span; without it, dragging selects nothing. */
@@ -56,8 +59,18 @@ type ChartLook = {
 
 export const sizeOf = (width: number) => ({ width, height: HEIGHT });
 
-/** Returns the options for the columns time, maximum, mean, and mean of the second series. */
-export function optionsOf({ probe, width, unit, bounds, onselect }: ChartLook): uPlot.Options {
+/** Layers in the order of drawing: each covers the lower part of the previous one. */
+export const LAYER_ORDER = [...Array(MAX_LAYERS).keys()].reverse();
+
+/** Returns the options for the columns time, maximum, mean, the layers, and mean of the second series. */
+export function optionsOf({
+  probe,
+  width,
+  unit,
+  isStacked,
+  bounds,
+  onselect,
+}: ChartLook): uPlot.Options {
   const colour = paletteOf(probe);
   const { fontSize, fontFamily } = getComputedStyle(probe);
   const axis = {
@@ -75,6 +88,8 @@ export function optionsOf({ probe, width, unit, bounds, onselect }: ChartLook): 
       filter: (plot, column) => isolatedSteps(Array.from(plot.data[column] ?? [])),
     },
   });
+  const main = isStacked ? "status-idle" : "series-first";
+  const area = (fill: string): uPlot.Series => ({ width: 0, fill, points: { show: false } });
   const select = (plot: uPlot) => {
     const { left, width } = plot.select;
     if (width < MIN_DRAG) return;
@@ -118,8 +133,9 @@ export function optionsOf({ probe, width, unit, bounds, onselect }: ChartLook): 
     ],
     series: [
       {},
-      { width: 0, fill: colour("series-first", 0.1), points: { show: false } },
-      { ...line("series-first"), fill: colour("series-first", 0.14) },
+      area(colour(main, 0.1)),
+      { ...line(main), fill: colour(main, isStacked ? 0.3 : 0.14) },
+      ...LAYER_ORDER.map((layer) => area(colour(`layer-${layer}`))),
       { ...line("series-second"), dash: [5 * devicePixelRatio, 2 * devicePixelRatio] },
     ],
     hooks: { setSelect: [select] },

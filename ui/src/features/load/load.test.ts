@@ -1,27 +1,61 @@
 import { expect, test } from "vitest";
 
-import type { ComputerLoad, Metric } from "$lib/ipc/bindings";
+import type { ComputerLoad, Metric, SeriesView, Workload } from "$lib/ipc/bindings";
 import { scaleMax, formatMetric } from "$lib/format/metric";
 
 import { isolatedSteps, ticksOf } from "./chart";
 import { gaps, stopOf } from "./heat";
-import { byLoad, chartsOf, describeCause, summarise, workloadRows } from "./summary";
+import { causeOf, notableWorkloads, remainingCpu } from "./shares";
+import { byLoad, chartsOf, describePeak, formatOverall } from "./summary";
 
-const series = (metric: Metric, mean: (number | null)[]) => ({
+const series = (metric: Metric, mean: (number | null)[]): SeriesView => ({
   metric,
   mean,
-  min: mean,
   max: mean,
+  summary: { mean: mean[0] ?? 0, seconds: mean.length, total: null, peak: null },
 });
 const computer = (fields: Partial<ComputerLoad>): ComputerLoad => ({
-  ...{ node: "a", name: "a", cpus: 4, answered: true, series: [], workloads: [] },
+  ...{ node: "a", name: "a", answered: true, copy_until: null },
+  ...{ series: [], disks: [], workloads: [] },
   ...fields,
 });
+const job = (name: string, cpu: number, memory = 0): Workload => ({
+  kind: "job",
+  name,
+  cpu_percent: cpu,
+  memory_bytes: memory,
+  cpu: [cpu],
+  memory: [memory],
+});
 
-test("samples between gaps get a dot, and gaps do not lower the average", () => {
+test("samples between gaps get a dot", () => {
   expect(isolatedSteps([1, null, 0, 2, null, 0])).toEqual([0, 5]);
-  expect(summarise(series("cpu", [10, null, 30]))).toMatchObject({ mean: 20, peakStep: 2 });
-  expect(summarise(series("cpu", [null]))).toBeNull();
+});
+
+test("total and peak are those of the node, not those of the drawn line", () => {
+  const at = new Date(2026, 2, 2, 14, 3, 7).getTime();
+  const summary = {
+    mean: 1,
+    seconds: 60,
+    total: 60,
+    peak: { value: 36, at, is_of_one_replica: false },
+  };
+  const requests = { ...series("agent_requests", [5]), summary };
+
+  expect(formatOverall(requests)).toBe("60");
+  expect(describePeak(requests, at)).toBe("Peak of 36/s at 14:03:07");
+});
+
+test("disk activity and each used disk have a chart", () => {
+  const used = series("disk_share", [99]);
+  const load = computer({
+    series: [series("disk_read", [1]), used],
+    disks: [{ mount_point: "/mnt/usb", used }],
+  });
+
+  const labels = chartsOf(load, [load]).map(({ details }) => details.label);
+
+  expect(labels).toEqual(["Disk read", "Disk used", "Disk /mnt/usb used"]);
 });
 
 test("only measured metrics get a chart, on the scale of all computers", () => {
@@ -36,15 +70,18 @@ test("only measured metrics get a chart, on the scale of all computers", () => {
   ]);
 });
 
-test("workloads and the rest add up to the load of the computer", () => {
-  const film = { kind: "job", name: "film", cpu_percent: 200, memory_bytes: null } as const;
+test("notable workloads are stacked, and the rest completes the load of the computer", () => {
+  const load = computer({
+    series: [series("cpu", [60, null]), series("memory_share", [30])],
+    workloads: [job("film", 50, 5), job("idle", 0.01), job("large", 0, 40)],
+  });
 
-  const rows = workloadRows(computer({ series: [series("cpu", [60])], workloads: [film] }), 3);
+  const [cpu, memory] = chartsOf(load, [load]).map(({ details }) => details.layers);
 
-  expect(rows.map(({ name, cpu }) => [name, cpu])).toEqual([
-    ["film", 50],
-    ["Everything else", 10],
-  ]);
+  expect(notableWorkloads(load).map(({ name }) => name)).toEqual(["film", "large"]);
+  expect(remainingCpu(load)).toBe(10);
+  expect(cpu?.[1]).toEqual([50, null]);
+  expect(memory).toEqual([[5], [30]]);
 });
 
 test("only steps without data are hatched", () => {
@@ -62,17 +99,21 @@ test("node that does not answer is one gap", () => {
 });
 
 test("only a workload with much of the load is named as its cause", () => {
-  const film = { kind: "job", name: "film", cpu_percent: 56, memory_bytes: null } as const;
   const causeAt = (cpu: number) =>
-    describeCause(computer({ series: [series("cpu", [cpu])], workloads: [film] }));
+    causeOf(computer({ series: [series("cpu", [cpu])], workloads: [job("film", 14)] }));
 
-  expect(causeAt(18)).toBe("the job film used 14 %");
+  expect(causeAt(18)).toEqual({ name: "the job film", percent: 14 });
   expect(causeAt(90)).toBeNull();
 });
 
 test("computer that was off for most of the period is not the busiest", () => {
-  const off = computer({ name: "off", series: [series("cpu", [null, null, 9])] });
-  const on = computer({ name: "on", series: [series("cpu", [2, 2, 18])] });
+  // In a long range, both have one step.
+  const measured = (mean: number, seconds: number) =>
+    computer({
+      series: [{ ...series("cpu", [mean]), summary: { mean, seconds, total: null, peak: null } }],
+    });
+  const [off, on] = [measured(9, 60), measured(7, 180)];
+
   expect(byLoad([off, on])[0]).toBe(on);
 });
 

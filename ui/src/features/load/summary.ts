@@ -1,7 +1,10 @@
-// Figures derived from the load of computers: their charts, averages, and what kept them busy.
+// Figures derived from the load of computers: their charts, captions and ranking.
 
 import type { ComputerLoad, HeatView, LoadView, Metric, SeriesView } from "$lib/ipc/bindings";
 import { formatMetric, metricDisplay, scaleMax } from "$lib/format/metric";
+import { formatTime } from "$lib/format/time";
+
+import { notableWorkloads, stack } from "./shares";
 
 export type ChartDetails = {
   label: string;
@@ -9,12 +12,10 @@ export type ChartDetails = {
   top: number;
   /** Second line with the same unit. */
   second?: { label: string; series: SeriesView } | undefined;
+  /** Upper edges of the stacked parts of the first line, lowest first. */
+  layers?: (number | null)[][] | undefined;
 };
 export type LoadChart = { series: SeriesView; details: ChartDetails };
-export type SeriesSummary = { last: number; mean: number; peak: number; peakStep: number };
-
-/** Part of the load of a computer from which an agent or job is named as its cause. */
-const MIN_CAUSE_SHARE = 0.25;
 
 /** Charts of a computer in order, each with the metrics and labels of its lines. */
 export const CHART_LINES = [
@@ -30,6 +31,10 @@ export const CHART_LINES = [
     ["network_in", "Network in"],
     ["network_out", "out"],
   ],
+  [
+    ["disk_read", "Disk read"],
+    ["disk_write", "written"],
+  ],
   [["disk_share", "Disk used"]],
   [
     ["cpu_temperature", "Temperature"],
@@ -40,22 +45,58 @@ export const CHART_LINES = [
 export const seriesOf = (computer: ComputerLoad, metric: Metric): SeriesView | undefined =>
   computer.series.find((series) => series.metric === metric);
 
-/** Summarises the measured steps; null without any. The peak is that of the drawn line. */
-export function summarise(series: SeriesView | undefined): SeriesSummary | null {
-  const values = series?.mean.filter((value) => value !== null) ?? [];
-  const last = values.at(-1);
-  if (series === undefined || last === undefined) return null;
-  const peak = Math.max(...values);
-  const mean = values.reduce((sum, value) => sum + value, 0) / values.length;
-  return { last, mean, peak, peakStep: series.mean.indexOf(peak) };
+/** Formats the figure of the whole range: the total of a rate, the peak of a disk, else the mean. */
+export function formatOverall({ metric, summary }: SeriesView): string {
+  const { unit } = metricDisplay(metric);
+  if (metric === "disk_share") return formatMetric(unit, summary?.peak?.value);
+
+  const total = summary?.total ?? null;
+  if (total === null) return formatMetric(unit, summary?.mean);
+  return formatMetric(unit === "bytes_per_second" ? "bytes" : "count", total);
 }
 
-export const meanCpu = (computer: ComputerLoad): number | null =>
-  summarise(seriesOf(computer, "cpu"))?.mean ?? null;
+/** Says what kind of figure {@link formatOverall} returns. */
+export function nameOverall({ metric, summary }: SeriesView): string {
+  if (metric === "disk_share") return "at its fullest";
+  if (!summary?.peak) return "whole range";
+  return summary.total === null ? "average" : "in total";
+}
+
+/** Describes the highest second; null if the series has none above zero. */
+export function describePeak({ metric, summary }: SeriesView, now: number): string | null {
+  if (!summary?.peak || summary.peak.value === 0) return null;
+
+  const { value, at, is_of_one_replica } = summary.peak;
+  const text = `Peak of ${formatMetric(metricDisplay(metric).unit, value)} at ${formatTime(at, now)}`;
+  return is_of_one_replica ? `${text} (one copy)` : text;
+}
+
+/** Says until when the history of a computer that is off is known; null for any other. */
+export const describeCopy = ({ copy_until }: ComputerLoad, now: number): string | null =>
+  copy_until === null ? null : `Offline. History until ${formatTime(copy_until, now)}.`;
+
+function layersOf(computer: ComputerLoad, { metric, mean }: SeriesView): ChartDetails["layers"] {
+  if (metric !== "cpu" && metric !== "memory_share") return undefined;
+  const parts = notableWorkloads(computer).map(({ cpu, memory }) =>
+    metric === "cpu" ? cpu : memory,
+  );
+  return stack(parts, mean);
+}
+
+/** Returns the top of a scale in percent on which the layers of a quiet computer stay visible. */
+function stackedTop(series: readonly SeriesView[]): number {
+  const highest = Math.max(...series.map(({ summary }) => summary?.peak?.value ?? 100));
+  return [10, 20, 50].find((top) => highest <= top) ?? 100;
+}
 
 /** Returns the charts of what a computer measured, on scales that fit all of `neighbours`. */
 export function chartsOf(computer: ComputerLoad, neighbours: readonly ComputerLoad[]): LoadChart[] {
-  return CHART_LINES.flatMap((chart) => {
+  const disks = computer.disks.map(({ mount_point, used }) => ({
+    series: used,
+    details: { label: `Disk ${mount_point} used`, top: 100 },
+  }));
+
+  return CHART_LINES.flatMap((chart): LoadChart[] => {
     const lines: readonly (readonly [Metric, string])[] = chart;
     const [first, second] = lines.flatMap(([metric, label], index) => {
       const series = seriesOf(computer, metric);
@@ -63,54 +104,31 @@ export function chartsOf(computer: ComputerLoad, neighbours: readonly ComputerLo
     });
     if (first === undefined) return [];
     const display = metricDisplay(first.series.metric);
-    const means = neighbours.flatMap((other) =>
-      lines.flatMap(([metric]) => seriesOf(other, metric)?.mean ?? []),
+    const compared = neighbours.flatMap((other) =>
+      lines.flatMap(([metric]) => seriesOf(other, metric) ?? []),
     );
     const label = first.isMain ? first.label : display.label;
-    return [
-      { series: first.series, details: { label, top: scaleMax(display.unit, means), second } },
-    ];
+    const { series } = first;
+    const layers = layersOf(computer, series);
+    const top = layers
+      ? stackedTop(compared)
+      : scaleMax(
+          display.unit,
+          compared.flatMap(({ mean }) => mean),
+        );
+    const details = { label, top, second, layers };
+    return [{ series, details }, ...(series.metric === "disk_share" ? disks : [])];
   });
 }
 
-export type WorkloadRow = {
-  kind: "agent" | "job" | "rest";
-  name: string;
-  /** Mean share of the computer's CPUs in percent; null: not measured. */
-  cpu: number | null;
-  memory: number | null;
-};
-
-/** Returns the `limit` busiest agents and jobs, followed by the rest of the computer's load. */
-export function workloadRows(computer: ComputerLoad, limit: number): WorkloadRow[] {
-  const rows: WorkloadRow[] = (computer.workloads ?? []).slice(0, limit).map((workload) => ({
-    kind: workload.kind,
-    name: workload.name,
-    cpu: workload.cpu_percent === null ? null : workload.cpu_percent / Math.max(1, computer.cpus),
-    memory: workload.memory_bytes,
-  }));
-  const total = meanCpu(computer);
-  if (total === null || computer.workloads === null) return rows;
-  const rest = rows.reduce((left, { cpu }) => left - (cpu ?? 0), total);
-  return [...rows, { kind: "rest", name: "Everything else", cpu: Math.max(0, rest), memory: null }];
-}
-
-/** Names the busiest agent or job with its share of the CPUs, if it explains much of the load. */
-export function describeCause(computer: ComputerLoad): string | null {
-  const [first] = workloadRows(computer, 1);
-  const cpu = first?.cpu ?? 0;
-  if (first === undefined || first.kind === "rest") return null;
-  if (cpu < Math.max(1, MIN_CAUSE_SHARE * (meanCpu(computer) ?? 0))) return null;
-  const name = first.kind === "job" ? `the job ${first.name}` : first.name;
-  return `${name} used ${formatMetric("percent", Math.round(cpu))}`;
-}
-
 export const peakCpu = (computer: ComputerLoad): number =>
-  summarise(seriesOf(computer, "cpu"))?.peak ?? 0;
+  seriesOf(computer, "cpu")?.summary?.peak?.value ?? 0;
 
 /** Sums the CPU load over the period, so that a computer gains nothing from having been off. */
-const totalCpu = (computer: ComputerLoad): number =>
-  seriesOf(computer, "cpu")?.mean.reduce<number>((sum, value) => sum + (value ?? 0), 0) ?? -1;
+function totalCpu(computer: ComputerLoad): number {
+  const summary = seriesOf(computer, "cpu")?.summary;
+  return summary ? summary.mean * summary.seconds : -1;
+}
 
 /** Returns the computers by their total CPU load, highest first, and those without data last. */
 export const byLoad = (computers: readonly ComputerLoad[]): ComputerLoad[] =>

@@ -9,6 +9,7 @@
   import { count } from "$lib/format/number";
   import { span } from "$lib/format/time";
   import { adminReason } from "$lib/state/actions";
+  import { market } from "$lib/state/market.svelte";
   import { reservations } from "$lib/state/reservations.svelte";
 
   type Props = {
@@ -42,22 +43,22 @@
   }
 </script>
 
-{#if reservations.allowances.length > 0}
+{#if market.allowances.length > 0}
   <Table label="Allowances" dense>
     <thead>
       <tr>
         <th scope="col">Account</th>
-        <th scope="col">Allowance</th>
-        <th scope="col">Next in</th>
+        <th scope="col" class="amount">Allowance</th>
+        <th scope="col">Next</th>
         <th scope="col">Action</th>
       </tr>
     </thead>
     <tbody>
-      {#each reservations.allowances as { account, amount, interval_ms, next_in_ms } (account)}
+      {#each market.allowances as { account, amount, interval_ms, next_in_ms } (account)}
         <tr>
           <th scope="row">{formatAccount(account, nodeName)}</th>
           <td>{count(amount)} every {span(interval_ms)}</td>
-          <td>{span(next_in_ms)}</td>
+          <td>{next_in_ms === null ? "first bid" : `in ${span(next_in_ms)}`}</td>
           <td>
             <Button
               small
@@ -78,7 +79,7 @@
   }}
 >
   <p class="quiet">
-    An allowance is paid now, and then at each interval. An account can save up three payments.
+    A new allowance is paid now, and then at each interval. An account can save up three payments.
   </p>
   <Columns>
     <SelectField label="For" options={recipients} bind:value={recipient} />
@@ -92,6 +93,10 @@
   form {
     display: grid;
     gap: var(--space-3);
-    max-width: var(--size-dialog-wide);
+    margin-top: var(--space-4);
+  }
+
+  .amount {
+    width: 32%;
   }
 </style>

@@ -27,7 +27,6 @@
   import Envelopes from "./Envelopes.svelte";
   import Ladder from "./Ladder.svelte";
   import PriceClock from "./PriceClock.svelte";
-  import SampleBidder from "./SampleBidder.svelte";
 
   type Props = {
     auction: AuctionView;
@@ -75,7 +74,9 @@
 
 <Dossier
   title={auction.reservation ? `${auction.lot}, ${slotDate(auction.reservation)}` : auction.lot}
-  lead="{kindLabel(auction.kind)}. Offered by {seller} at {formatTime(auction.at, now())}."
+  lead={auction.reservation
+    ? `${nodeName(auction.by)} asked for time that was already reserved.`
+    : `${kindLabel(auction.kind)}. Offered by ${seller} at ${formatTime(auction.at, now())}.`}
   parent={{ label: "Auctions", href: pageHref("auctions") }}
 >
   {#snippet actions()}
@@ -103,6 +104,15 @@
       : `${mark.label}, ${span(auction.remaining_ms)} left`}
     sentence={explainAuction(auction, nodeName, `owner/${me}`)}
   />
+  {#if isOpen}
+    <Section title="Place a bid" card>
+      {#if eligible.length > 0}
+        <Bid {auction} bidders={eligible} {me} />
+      {:else}
+        <p class="quiet">You are the seller. Bids come from other computers, and from agents.</p>
+      {/if}
+    </Section>
+  {/if}
   {#if !isChartEmpty}
     <Section title={bidding?.kind === "sealed" ? "Envelopes" : "Price over time"} card>
       <div class="chart">
@@ -119,19 +129,6 @@
   <Section title="Bids" card><Bids {rows} {nodeName} /></Section>
 
   {#snippet side()}
-    {#if isOpen}
-      <Section title="Place a bid" card>
-        {#if eligible.length > 0}
-          <Bid {auction} bidders={eligible} {me} />
-        {:else if bidding?.kind === "sealed"}
-          <p class="quiet">
-            You are the seller. Sealed bids come from other computers, and from invited agents.
-          </p>
-        {:else}
-          <SampleBidder {me} />
-        {/if}
-      </Section>
-    {/if}
     {#if working.length > 0}
       <Section title="How the price came about" card
         ><Amounts label="Price" rows={working} sums /></Section
@@ -143,8 +140,8 @@
     <Section title="Rules" card>
       <p class="quiet">
         {auction.rule}
-        {#if auction.reservation}The price is held until the reservation ends. Time in which it
-          could not be used is refunded.{/if}
+        {#if auction.reservation}A late bid extends the auction. The price is held until the
+          reservation ends. Time in which it could not be used is refunded.{/if}
         {#if auction.qualification.capability}Only agents that offer “{auction.qualification
             .capability}” may bid.{/if}
         {#if invited > 0}

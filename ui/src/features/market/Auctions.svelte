@@ -3,8 +3,7 @@
   import RowName from "$design/RowName.svelte";
   import StatusMark from "$design/StatusMark.svelte";
   import Table from "$design/Table.svelte";
-  import { kindLabel } from "$lib/format/auction";
-  import { formatAccount, describeAuction, PHASES } from "$lib/format/market";
+  import { describeAuction, PHASES } from "$lib/format/market";
   import { count } from "$lib/format/number";
   import { slotDate } from "$lib/format/reservation";
   import type { AuctionView } from "$lib/ipc/bindings";
@@ -21,9 +20,7 @@
   <Table label="Auctions">
     <thead>
       <tr>
-        <th scope="col" class="wide">For sale</th>
-        <th scope="col" class="spare">Kind</th>
-        <th scope="col" class="roomy">Seller</th>
+        <th scope="col" class="wide">Auction</th>
         <th scope="col" class="phase">State</th>
         <th scope="col" class="number slim roomy">Bids</th>
         <th scope="col" class="number slim roomy" title="Minimum bid, or current price">Min. bid</th
@@ -44,12 +41,10 @@
               }}
             />
           </th>
-          <td class="spare">{kindLabel(auction.kind)}</td>
-          <td class="roomy">{formatAccount(auction.seller, nodeName)}</td>
           <td><StatusMark {...PHASES[auction.phase]} /></td>
           <td class="number roomy">{count(auction.bids)}</td>
           <td class="number roomy">{auction.min_bid === null ? "–" : count(auction.min_bid)}</td>
-          <td title={describeAuction(auction, nodeName)}>{describeAuction(auction, nodeName)}</td>
+          <td><span class="result">{describeAuction(auction, nodeName)}</span></td>
         </tr>
       {/each}
     </tbody>
@@ -62,12 +57,16 @@
     padding: 0 var(--space-4);
   }
 
+  .result {
+    white-space: normal;
+  }
+
   .slim {
     width: 7%;
   }
 
   .wide {
-    width: 21%;
+    width: 35%;
   }
 
   .phase {
@@ -91,7 +90,7 @@
     }
 
     .wide {
-      width: 32%;
+      width: 38%;
     }
   }
 </style>

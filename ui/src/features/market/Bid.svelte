@@ -5,7 +5,7 @@
   import SelectField from "$design/SelectField.svelte";
   import { type Bidder, formatCredits } from "$lib/format/market";
   import type { AuctionView } from "$lib/ipc/bindings";
-  import { adminReason, workerReason } from "$lib/state/actions";
+  import { workerReason } from "$lib/state/actions";
   import { market } from "$lib/state/market.svelte";
   import { Place } from "$lib/state/place";
 
@@ -17,9 +17,6 @@
     me: string;
   };
   const { auction, bidders, me }: Props = $props();
-
-  /** Number of credits that one click issues, unless the bid needs more. */
-  const GRANT = 100;
 
   const BID_TEXTS = {
     ascending: {
@@ -49,7 +46,7 @@
   const amount = $derived(Number(text));
   const isAmountValid = $derived(text.trim() !== "" && Number.isSafeInteger(amount) && amount > 0);
   const bidder = $derived(bidders.find(({ agent }) => agent === chosenAgent) ?? bidders[0]);
-  const credits = $derived(bidder?.credits ?? 0);
+  const credits = $derived(bidder ? bidder.credits + market.firstPayment(bidder.account) : 0);
   const balanceText = $derived(
     bidder?.agent
       ? `${bidder.agent} has ${formatCredits(credits)}.`
@@ -63,8 +60,6 @@
     Object.fromEntries(bidders.map(({ agent }) => [agent ?? "", { label: agent ?? "Yourself" }])),
   );
   const minBid = $derived(auction.bidding?.kind === "ascending" ? (auction.min_bid ?? 1) : 1);
-  const needed = $derived(isAmountValid ? amount : (auction.min_bid ?? 1));
-  const grant = $derived(Math.max(GRANT, needed - credits));
 
   async function offer(): Promise<void> {
     if (busy || !isAmountValid) return;
@@ -117,14 +112,6 @@
       </span>
     {/snippet}
   </Field>
-  {#if bidder && credits < needed}
-    <Button
-      reason={adminReason() === null ? null : "Only an admin can issue credits."}
-      onclick={() => market.pay("ledger.issue", bidder.account, grant, bidder.agent ?? "you")}
-    >
-      Get {formatCredits(grant)} for free
-    </Button>
-  {/if}
 </form>
 
 <style>

@@ -118,7 +118,8 @@
   >
     <TextField
       label="What do you sell?"
-      placeholder="An hour of my GPU"
+      placeholder="The window seat"
+      hint="Only credits change hands. For the time of a computer, reserve it instead."
       maxlength={200}
       bind:value={lot}
     />

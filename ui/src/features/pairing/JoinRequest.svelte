@@ -39,6 +39,11 @@
 
   let selectedRole = $state<Role>();
   const role = $derived(selectedRole ?? newcomer);
+  const whyDefault = $derived(
+    newcomer === "admin"
+      ? "With a second admin, you stay in control if one computer is lost."
+      : "You have two admins already, which is enough.",
+  );
   let busy = $state(false);
   const isAccepted = $derived(request.progress === "accepted");
   /** Reason why the request cannot be accepted now. Only its host can wait for the confirmation. */
@@ -80,7 +85,7 @@
         {/each}
       </select>
     </label>
-    <p class="can">{ROLES[role].can}</p>
+    <p class="can">{ROLES[role].can} {role === newcomer ? whyDefault : ""}</p>
     <div class="either"><EitherComputer {programs} onchange={onprograms} /></div>
     <div class="buttons">
       <Button look="primary" reason={obstacle} onclick={() => respond(() => onaccept(role))}>

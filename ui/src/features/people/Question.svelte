@@ -4,9 +4,10 @@
 -->
 <script lang="ts">
   import CircleQuestionMark from "@lucide/svelte/icons/circle-question-mark";
+  import type { Snippet } from "svelte";
 
   import Button from "$design/Button.svelte";
-  import { formatAnswer, askerOf, describeDeadline, hostOf } from "$lib/format/question";
+  import { formatAnswer, describeAsker, describeDeadline, hostOf } from "$lib/format/question";
   import { toTitle } from "$lib/format/text";
   import { formatDateTime } from "$lib/format/time";
   import type { QuestionView } from "$lib/ipc/bindings";
@@ -20,8 +21,12 @@
     /** Reason why this computer may not answer. */
     reason: string | null;
     onanswer: (answer: unknown) => unknown;
+    /** Heading in place of the text, on a page that shows the text already. */
+    heading: string | undefined;
+    /** Further material to read before answering. */
+    children: Snippet;
   };
-  const { question, now, nodeName, reason, onanswer }: Props = $props();
+  const { question, now, nodeName, reason, onanswer, heading, children }: Props = $props();
   const id = $props.id();
 
   let busy = $state(false);
@@ -36,16 +41,17 @@
 
 {#snippet choice(value: unknown)}
   <Button reason={disabledReason} onclick={() => answer(value)}>
-    {typeof value === "boolean" ? toTitle(formatAnswer(value)) : formatAnswer(value)}
+    {formatAnswer(value).replace(/^(yes|no|approve|neutral|reject)$/u, toTitle)}
   </Button>
 {/snippet}
 
 <section aria-labelledby={id}>
   <CircleQuestionMark aria-hidden="true" />
   <div class="words">
-    <h2 {id}>{question.text}</h2>
+    <h2 {id}>{heading ?? question.text}</h2>
     <p class="quiet" title={formatDateTime(question.deadline)}>
-      Asked by {askerOf(question, nodeName)}. {describeDeadline(question, now)}
+      {describeAsker(question, nodeName)}
+      {describeDeadline(question, now)}
     </p>
   </div>
   {#if question.details !== undefined}<pre>{question.details}</pre>{/if}
@@ -54,8 +60,9 @@
       Open {hostOf(question.link)}
     </a>
   {/if}
+  {@render children()}
   {#if question.form === "approval"}
-    <div class="answers">{@render choice(false)}{@render choice(true)}</div>
+    <div class="answers">{@render choice(true)}{@render choice(false)}</div>
   {:else if "choice" in question.form}
     <div class="answers">
       {#each question.form.choice.options as option (option)}{@render choice(option)}{/each}
@@ -117,5 +124,16 @@
 
   .form {
     flex-basis: 100%;
+  }
+
+  @media (width < 640px) {
+    .answers {
+      flex-basis: 100%;
+      padding-bottom: var(--space-2);
+    }
+
+    .answers > :global(*) {
+      flex: 1;
+    }
   }
 </style>

@@ -7,19 +7,18 @@
   import Button from "$design/Button.svelte";
   import CommandLine from "$design/CommandLine.svelte";
   import Confirm from "$design/Confirm.svelte";
-  import type { ProblemView, Remedy, RemedyAction } from "$lib/ipc/bindings";
+  import type { ProblemView, Remedy } from "$lib/ipc/bindings";
   import { count } from "$lib/format/number";
   import { firstProblems, isNotice, remedyLabel } from "$lib/format/problem";
   import { formatDateTime, formatMinute } from "$lib/format/time";
+  import { operatorReason } from "$lib/state/actions";
+  import { now } from "$lib/state/clock.svelte";
+  import { applyRemedy } from "$lib/state/commands";
+  import { dismissProblem, restoreProblem } from "$lib/state/problems.svelte";
+  import { route } from "$lib/state/route.svelte";
 
-  type Props = {
-    problems: readonly ProblemView[];
-    now: number;
-    /** Reason why this node may change nothing. */
-    reason: string | null;
-    onremedy: (label: string, action: RemedyAction) => unknown;
-  };
-  const { problems, now, reason, onremedy }: Props = $props();
+  type Props = { label: string; problems: readonly ProblemView[] };
+  const { label, problems }: Props = $props();
 
   const MARKS = {
     critical: { Icon: OctagonAlert, label: "Critical" },
@@ -29,13 +28,23 @@
 
   let isUnfolded = $state(false);
 
-  const first = $derived(firstProblems(problems));
+  const reason = $derived(operatorReason());
+  const open = $derived(problems.filter(({ dismissed }) => !dismissed));
+  const first = $derived(firstProblems(open));
   const foldedCount = $derived(problems.length - first.length);
+  const foldedWord = $derived(first.length < open.length ? "more" : "dismissed");
+
+  /** Returns `false` for a remedy that opens the shown agent, or repeats its button Restart. */
+  function isNewHere({ action }: Remedy): boolean {
+    const shown = route().id ?? "";
+    if (action?.command === "open") return action.arguments.place !== `#/agents/${shown}`;
+    return action?.command !== "agent.restart" || action.arguments.name !== shown;
+  }
 </script>
 
 {#snippet button(remedy: Remedy, look: "plain" | "primary")}
   {@const { action, line, warning } = remedy}
-  {@const label = remedyLabel(remedy, now)}
+  {@const label = remedyLabel(remedy, now())}
   {#if action === null}
     <CommandLine {line} open />
   {:else if warning !== null}
@@ -45,58 +54,92 @@
       keep="Not now"
       {reason}
       {line}
-      onconfirm={() => onremedy(remedy.label, action)}>{label}</Confirm
+      onconfirm={() => applyRemedy(remedy.label, action)}>{label}</Confirm
     >
   {:else}
     <Button
       small
       {look}
       reason={action.command === "open" ? null : reason}
-      onclick={() => onremedy(remedy.label, action)}>{label}</Button
+      onclick={() => applyRemedy(remedy.label, action)}>{label}</Button
     >
   {/if}
 {/snippet}
 
-<ul>
-  {#each isUnfolded ? problems : first as problem (JSON.stringify([problem.subject, problem.text]))}
-    {@const { Icon, label } = MARKS[problem.severity]}
-    <li>
-      <span class={["mark", problem.severity]} role="img" aria-label={label}>
-        <Icon aria-hidden="true" />
-      </span>
-      <p>
-        <strong class={isNotice(problem) ? "aside" : "what"}>{problem.text}</strong>
-        {#if problem.detail !== ""}<span class="quiet">{problem.detail.replaceAll("`", "")}</span
-          >{/if}
-      </p>
-      <div class="remedies">
-        {#if problem.since !== null}
-          <time class="quiet number" title={formatDateTime(problem.since)}
-            >since {formatMinute(problem.since, now)}</time
-          >
-        {/if}
-        <!-- Of several remedies, the first shows the cause, and the last mends it. -->
-        {#each problem.remedies as remedy, i (remedy.line)}
-          {@render button(remedy, i > 0 && i === problem.remedies.length - 1 ? "primary" : "plain")}
-        {/each}
-      </div>
-    </li>
-  {/each}
-</ul>
-{#if foldedCount > 0}
-  <div class="more">
+{#snippet dismissal({ rule, subject, dismissed }: ProblemView)}
+  {#if rule !== null}
+    {#if dismissed}
+      <Button small look="ghost" {reason} onclick={() => restoreProblem({ rule, subject })}
+        >Show again</Button
+      >
+    {/if}
     <Button
       small
       look="ghost"
-      aria-expanded={isUnfolded}
-      onclick={() => (isUnfolded = !isUnfolded)}
+      {reason}
+      onclick={() => dismissProblem({ rule, subject }, dismissed)}
     >
-      {isUnfolded ? "Show fewer" : `Show ${count(foldedCount)} more`}
+      {dismissed ? "Always dismiss" : "Dismiss"}
     </Button>
-  </div>
+  {/if}
+{/snippet}
+
+{#if problems.length > 0}
+  <section class={{ card: isUnfolded || open.length > 0 }} aria-label={label}>
+    <ul>
+      {#each isUnfolded ? problems : first as problem (JSON.stringify( [problem.subject, problem.text] ))}
+        {@const { Icon, label: severity } = MARKS[problem.severity]}
+        {@const remedies = problem.remedies.filter(isNewHere)}
+        <li>
+          <span class={["mark", problem.severity]} role="img" aria-label={severity}>
+            <Icon aria-hidden="true" />
+          </span>
+          <p>
+            <strong class={isNotice(problem) ? "aside" : "what"}>{problem.text}</strong>
+            {#if problem.detail !== ""}<span class="quiet"
+                >{problem.detail.replaceAll("`", "")}</span
+              >{/if}
+          </p>
+          <div class="remedies">
+            {#if problem.since !== null}
+              <time class="quiet number" title={formatDateTime(problem.since)}
+                >since {formatMinute(problem.since, now())}</time
+              >
+            {/if}
+            <!-- Of several remedies, the first shows the cause, and the last mends it. -->
+            {#each remedies as remedy, i (remedy.line)}
+              {@render button(remedy, i > 0 && i === remedies.length - 1 ? "primary" : "plain")}
+            {/each}
+            {@render dismissal(problem)}
+          </div>
+        </li>
+      {/each}
+    </ul>
+    {#if foldedCount > 0}
+      <div class="more">
+        <Button
+          small
+          look="ghost"
+          aria-expanded={isUnfolded}
+          onclick={() => (isUnfolded = !isUnfolded)}
+        >
+          {isUnfolded ? "Show fewer" : `Show ${count(foldedCount)} ${foldedWord}`}
+        </Button>
+      </div>
+    {/if}
+  </section>
 {/if}
 
 <style>
+  .card {
+    display: grid;
+    gap: var(--space-2);
+    padding: var(--space-3);
+    border: var(--border-thin) solid var(--color-line);
+    border-radius: var(--radius-panel);
+    background: var(--color-surface);
+  }
+
   ul {
     display: grid;
     gap: var(--space-2);
@@ -169,7 +212,7 @@
     white-space: normal;
   }
 
-  .more {
+  .card .more {
     padding-left: var(--size-icon);
   }
 

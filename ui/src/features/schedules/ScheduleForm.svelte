@@ -26,6 +26,7 @@
 
   const TEMPLATES = [
     { value: "backup", label: "Back up a folder" },
+    { value: "export", label: "Back up agents" },
     { value: "command", label: "Run a command" },
   ] as const;
   const REPEATS = {
@@ -102,6 +103,17 @@
     />
     <ComputerField
       hint="The computer that has both folders. If it is off, the backup waits for it."
+      bind:value={draft.backupNode}
+    />
+  {:else if draft.template === "export"}
+    <PathField
+      label="Save backups in"
+      kind="folder"
+      hint="Best on another disk. Each run exports the settings and snapshots of all agents with data, but no secrets. The last two exports stay."
+      bind:value={draft.destination}
+    />
+    <ComputerField
+      hint="The computer that has this folder. If it is off, the backup waits for it."
       bind:value={draft.backupNode}
     />
   {:else}

@@ -7,6 +7,10 @@ fail() {
   exit 1
 }
 
+case $SOURCE in "~" | "~/"*) SOURCE="$HOME${SOURCE#?}" ;; esac
+case $DESTINATION in "~" | "~/"*) DESTINATION="$HOME${DESTINATION#?}" ;; esac
+case "$DESTINATION/" in "${SOURCE%/}"/*) fail "Save the backups outside of $SOURCE." ;; esac
+
 # A backup to a disk that is not plugged in would fill the system's disk. Backups of such a disk
 # would be empty, and push out the good ones.
 for folder in "$SOURCE" "$DESTINATION"; do

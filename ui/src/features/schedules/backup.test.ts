@@ -45,8 +45,8 @@ function backUp(nights: number, code = 0, schedule = "nightly"): void {
   for (let night = 0; night < nights; night += 1) {
     day += 1;
     const env = {
-      ...{ SOURCE: join(home, "photos"), DESTINATION: join(home, "disk"), SCHEDULE: schedule },
-      ...{ PATH: `${home}/bin:${process.env["PATH"] ?? ""}`, DAY: String(day) },
+      ...{ SOURCE: "~/photos", DESTINATION: join(home, "disk"), SCHEDULE: schedule },
+      ...{ PATH: `${home}/bin:${process.env["PATH"] ?? ""}`, DAY: String(day), HOME: home },
     };
     const { status, stderr } = spawnSync("sh", ["-c", script], { env, encoding: "utf8" });
     expect(status, stderr).toBe(code);

@@ -22,6 +22,7 @@ test("new backup runs every night on this computer, and never into itself", () =
   };
 
   expect(draftFault(draft)).toBeNull();
+  expect(draftFault({ ...draft, source: "~/photos" })).toBeNull();
   expect(requestOf(draft, undefined)).toMatchObject({
     name: "backup-photos",
     cron: "0 2 * * *",

@@ -14,9 +14,10 @@ import { type Timing, timingOf } from "$lib/format/schedule";
 import type { AddSchedule, JobSpec, ScheduleView } from "$lib/ipc/bindings";
 
 import BACKUP_SCRIPT from "./backup.sh?raw";
+import EXPORT_SCRIPT from "./export.sh?raw";
 
 export type ScheduleDraft = {
-  template: "backup" | "command";
+  template: "backup" | "export" | "command";
   name: string;
   source: string;
   destination: string;
@@ -32,9 +33,9 @@ export type ScheduleDraft = {
   cron: string;
 };
 
-/** Returns the folders of a schedule that the backup template made. */
+/** Returns the folders of a schedule that a backup template made. An export has no source. */
 export function backupOf(job: JobSpec | null | undefined) {
-  if (job?.command[2] !== BACKUP_SCRIPT) return undefined;
+  if (!job || ![BACKUP_SCRIPT, EXPORT_SCRIPT].includes(job.command[2] ?? "")) return undefined;
   return { source: job.env["SOURCE"] ?? "", destination: job.env["DESTINATION"] ?? "" };
 }
 
@@ -54,7 +55,7 @@ export function draftOf(schedule: ScheduleView | undefined, self: string): Sched
   const clock = "hour" in timing ? [timing.hour, timing.minute] : [2, 0];
   const isCommand = schedule !== undefined && backup === undefined;
   return {
-    template: isCommand ? "command" : "backup",
+    template: isCommand ? "command" : backup?.source === "" ? "export" : "backup",
     name: schedule?.name ?? "",
     ...(backup ?? { source: "", destination: "" }),
     backupNode: schedule?.job?.node ?? self,
@@ -77,6 +78,8 @@ export function cronOf({ repeat, time, weekday, minutes, cron }: ScheduleDraft):
 
 /** Returns the name that a schedule gets if the user types none. */
 export function defaultName({ template, source, command }: ScheduleDraft): string {
+  if (template === "export") return "backup-agents";
+
   const lastPart = (path = "") => path.split("/").findLast((part) => part !== "") ?? "";
   return toName(
     template === "backup" ? `backup ${lastPart(source)}` : lastPart(command.trim().split(" ")[0]),
@@ -98,8 +101,12 @@ export function draftFault(draft: ScheduleDraft): string | null {
       limitsFault(draft.options)
     );
   }
-  if (![draft.source, draft.destination].every((path) => path.trim().startsWith("/")))
-    return "Choose both folders, or enter their whole paths, such as /home/ada/Photos.";
+
+  const isWhole = (path: string) => /^(\/|~\/|~$)/u.test(path.trim());
+  if (draft.template === "export")
+    return isWhole(draft.destination) ? null : "Choose a folder, such as /mnt/backup.";
+  if (![draft.source, draft.destination].every(isWhole))
+    return "Choose both folders, or enter their whole paths, such as ~/Photos.";
   if (withSlash(draft.destination).startsWith(withSlash(draft.source)))
     return "Save the backups outside the folder that is backed up.";
   return null;
@@ -110,12 +117,13 @@ export function requestOf(draft: ScheduleDraft, schedule: ScheduleView | undefin
   const { options } = draft;
   const name = schedule?.name ?? (toName(draft.name) || defaultName(draft));
   const keepsCommand = schedule !== undefined && draft.command === lineOf(schedule);
+  const isExport = draft.template === "export";
   const job =
-    draft.template === "backup"
+    draft.template !== "command"
       ? {
-          command: ["sh", "-c", BACKUP_SCRIPT],
+          command: ["sh", "-c", isExport ? EXPORT_SCRIPT : BACKUP_SCRIPT],
           env: {
-            SOURCE: draft.source.trim(),
+            SOURCE: isExport ? "" : draft.source.trim(),
             DESTINATION: draft.destination.trim(),
             SCHEDULE: name,
           },

@@ -7,12 +7,13 @@
   import { type SubjectDocument, wholeSubject } from "$lib/format/session";
   import type { Args } from "$lib/ipc/protocol";
   import { Place } from "$lib/state/place";
+  import { pageHref } from "$lib/state/route.svelte";
 
   import SubjectFile from "./SubjectFile.svelte";
 
   type Props = {
-    /** Names of the models of the cluster. */
-    models: readonly string[];
+    /** Names of the models of the cluster; undefined until loaded. */
+    models: readonly string[] | undefined;
     onask: (request: Args<"session.ask">) => Promise<{ ok: true } | { ok: false; text: string }>;
     onclose: () => void;
   };
@@ -27,7 +28,7 @@
 
   const choices = $derived<Record<string, { label: string }>>({
     "": { label: "One of each computer" },
-    ...Object.fromEntries(models.map((name) => [name, { label: name }])),
+    ...Object.fromEntries((models ?? []).map((name) => [name, { label: name }])),
   });
   const reason = $derived(
     busy ? "In progress." : question.trim() === "" ? "Enter a question." : null,
@@ -56,6 +57,9 @@
       void ask();
     }}
   >
+    {#if models?.length === 0}
+      <p>Your computers share no model yet. <a href={pageHref("models")}>Add a model</a></p>
+    {/if}
     <TextField
       label="Question"
       hint="An answer wins if three of five agree. Ask for a name, a number, or yes or no."
@@ -78,7 +82,7 @@
     gap: var(--space-4);
   }
 
-  p {
+  p[role="alert"] {
     color: var(--color-text-bad);
   }
 </style>

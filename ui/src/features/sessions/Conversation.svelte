@@ -13,9 +13,11 @@
   {#each turns as turn, index (index)}
     {#if turn.chapter !== turns[index - 1]?.chapter}<h2>{turn.chapter}</h2>{/if}
     <Speech
-      speaker={turn.agent}
+      speaker={turn.speaker}
       seat={turn.seat}
-      origin={turn.node === null ? undefined : `on ${nodeName(turn.node)}`}
+      origin={turn.node === null || turn.speaker.startsWith("Person at ")
+        ? undefined
+        : `on ${nodeName(turn.node)}`}
       verdict={turn}
       time={turn.state === "unheard"
         ? undefined

@@ -29,8 +29,9 @@
 
 <div class="lanes">
   {#each lanes as [agent, own] (agent)}
-    <span class="clip" title={agent} aria-hidden="true">{agent}</span>
-    <div class="lane" role="img" aria-label="{agent}: {own.map(describe).join('; ')}">
+    {@const speaker = own[0]?.speaker}
+    <span class="clip" title={speaker} aria-hidden="true">{speaker}</span>
+    <div class="lane" role="img" aria-label="{speaker}: {own.map(describe).join('; ')}">
       {#each own as turn, index (index)}
         <span
           class={["turn", { open: turn.state !== "answered", later: turns.indexOf(turn) >= shown }]}

@@ -3,7 +3,7 @@
   import Button from "$design/Button.svelte";
   import Field from "$design/Field.svelte";
   import { count } from "$lib/format/number";
-  import type { Candidate } from "$lib/format/session";
+  import { type Candidate, withParticipant } from "$lib/format/session";
 
   type Props = {
     /** The agents, models and people that may take part. */
@@ -27,7 +27,7 @@
   });
 
   const setInvited = (agent: string, on: boolean) =>
-    onchange(on ? [...invited, agent] : invited.filter((invitee) => invitee !== agent));
+    onchange(on ? withParticipant(invited, agent) : invited.filter((invitee) => invitee !== agent));
 </script>
 
 {#if candidates.length > MAX_WITHOUT_SEARCH}
@@ -47,7 +47,7 @@
         />
       {/snippet}
     </Field>
-    <Button onclick={() => onchange([...new Set([...invited, ...matches.map(({ id }) => id)])])}>
+    <Button onclick={() => onchange(matches.map(({ id }) => id).reduce(withParticipant, invited))}>
       Select {count(matches.length)}
     </Button>
     <Button
@@ -77,13 +77,11 @@
     </p>
   {/each}
 </fieldset>
-<p class="quiet">
-  Agents can take part if they are written for sessions. People answer on their page Home.
-  {#if invited.some((agent) => agent.startsWith("sample-"))}
-    Sample agents ignore the question: they pick the first answer while their computer is less than
-    half busy, and else the last. They stay until you remove them on the page Agents.
-  {/if}
-</p>
+{#if invited.some((id) => id.startsWith("person:"))}
+  <p class="quiet">
+    People answer in this window or on a paired phone. No model or agent can overrule them.
+  </p>
+{/if}
 
 <style>
   .find {

@@ -4,6 +4,7 @@
   import NumberField from "$design/NumberField.svelte";
   import Popover from "$design/Popover.svelte";
   import SelectField from "$design/SelectField.svelte";
+  import { participantName } from "$lib/format/conversation";
 
   type Props = {
     /** Participants that responded and have no rating yet. */
@@ -17,7 +18,9 @@
   let efficiency = $state<number | null>(100);
 
   const agent = $derived(agents.includes(selectedAgent) ? selectedAgent : (agents[0] ?? ""));
-  const options = $derived(Object.fromEntries(agents.map((label) => [label, { label }])));
+  const options = $derived(
+    Object.fromEntries(agents.map((name) => [name, { label: participantName(name) }])),
+  );
   const isPercentage = (value: number | null): value is number =>
     value !== null && Number.isInteger(value) && value >= 0 && value <= 100;
 </script>
@@ -62,7 +65,7 @@
         look="primary"
         reason={isPercentage(accuracy) && isPercentage(efficiency)
           ? null
-          : "Enter two numbers up to 100."}>Rate {agent}</Button
+          : "Enter two numbers up to 100."}>Rate {participantName(agent)}</Button
       >
     </form>
   {/snippet}

@@ -6,6 +6,7 @@
   import DataGrid from "$design/DataGrid.svelte";
   import Empty from "$design/Empty.svelte";
   import type { Column } from "$design/grid";
+  import { participantName } from "$lib/format/conversation";
   import { byName } from "$lib/format/id";
   import { count } from "$lib/format/number";
   import { ratingOf, formatShare } from "$lib/format/session";
@@ -24,10 +25,10 @@
   const columns: Column<ParticipantRecordView>[] = [
     {
       key: "agent",
-      title: "Agent",
+      title: "Participant",
       width: "minmax(110px, 1fr)",
       order: (a, b) => byName(a.agent, b.agent),
-      text: ({ agent }) => agent,
+      text: ({ agent }) => participantName(agent),
       look: "strong",
     },
     {

@@ -1,12 +1,15 @@
 <!-- @component One session: the result, the conversation, the tally and the time lanes. -->
 <script lang="ts">
+  import type { Snippet } from "svelte";
+
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
   import Dossier from "$design/Dossier.svelte";
+  import Folded from "$design/Folded.svelte";
   import Markdown from "$design/Markdown.svelte";
   import Section from "$design/Section.svelte";
   import Verdict from "$design/Verdict.svelte";
-  import { turnsOf } from "$lib/format/conversation";
+  import { speakerOf, turnsOf } from "$lib/format/conversation";
   import { describeResult, describeRules, sessionTitle, stateMark } from "$lib/format/session";
   import { commandLineOf } from "$lib/format/shell";
   import type { SessionView } from "$lib/ipc/bindings";
@@ -33,9 +36,20 @@
     onrepeat: (() => unknown) | undefined;
     /** Returns the whole subject. */
     onsubject: () => Promise<string | undefined>;
+    /** Question that the user has to answer, shown in place of the conversation. */
+    question: Snippet | undefined;
   };
-  const { session, nodeName, exported, permitted, oncancel, onrate, onrepeat, onsubject }: Props =
-    $props();
+  const {
+    session,
+    nodeName,
+    exported,
+    permitted,
+    oncancel,
+    onrate,
+    onrepeat,
+    onsubject,
+    question,
+  }: Props = $props();
 
   /** Number of turns that the replay shows; undefined follows the newest. */
   let shownTurns = $state<number>();
@@ -67,11 +81,6 @@
   parent={{ label: "Sessions", href: pageHref("sessions") }}
 >
   {#snippet actions()}
-    {#if hasEnded && permitted && unratedAgents.length > 0}<Rate
-        agents={unratedAgents}
-        {onrate}
-      />{/if}
-    <Button small onclick={exportJson}>Export</Button>
     {#if hasEnded && onrepeat}<Button small onclick={onrepeat}>Start again…</Button>{/if}
     {#if !hasEnded && permitted}
       <Confirm
@@ -84,24 +93,45 @@
     {/if}
   {/snippet}
 
-  <Verdict {...stateMark(row)} sentence={describeResult(session)}>
-    {#if session.text}
-      <Markdown text={session.text.text} />
-      {#each Object.entries(session.text.dissent) as [agent, objection] (agent)}
-        <p class="quiet">{agent} disagrees: {objection}</p>
-      {/each}
+  {#if question}
+    {@render question()}
+  {:else}
+    <Verdict {...stateMark(row)} sentence={describeResult(session)}>
+      {#if session.text}
+        <Markdown text={session.text.text} />
+        {#each Object.entries(session.text.dissent) as [agent, objection] (agent)}
+          <p class="quiet">{speakerOf(session, agent)} disagrees: {objection}</p>
+        {/each}
+      {/if}
+    </Verdict>
+    {#if subjectBytes !== undefined}
+      <WholeSubject sizeBytes={subjectBytes} onload={onsubject} />
     {/if}
-  </Verdict>
-  {#if subjectBytes !== undefined}
-    <WholeSubject sizeBytes={subjectBytes} onload={onsubject} />
+    <Conversation turns={turns.slice(0, shownTurns)} {nodeName} />
   {/if}
-  <Conversation turns={turns.slice(0, shownTurns)} {nodeName} />
 
   {#snippet side()}
-    <Section title="Tally" card><TallyBars tally={session.tally} /></Section>
+    {#if row.protocol !== "vote" || row.participants > 1}
+      <Section title="Tally" card><TallyBars tally={session.tally} /></Section>
+    {/if}
     <Section title="Timeline" card>
       <Lanes {turns} totalUs={row.elapsed_ms * 1_000} bind:shownTurns />
     </Section>
-    <Section title="Usage" card><Budget {session} {turns} {nodeName} /></Section>
+    <Folded label="Details">
+      <Section title="Usage" card><Budget {session} {turns} {nodeName} /></Section>
+      <div class="tools">
+        <Button small onclick={exportJson}>Export</Button>
+        {#if hasEnded && permitted && unratedAgents.length > 0}
+          <Rate agents={unratedAgents} {onrate} />
+        {/if}
+      </div>
+    </Folded>
   {/snippet}
 </Dossier>
+
+<style>
+  .tools {
+    display: flex;
+    gap: var(--space-2);
+  }
+</style>

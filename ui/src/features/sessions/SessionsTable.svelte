@@ -27,7 +27,7 @@
   const columns: Column<SessionRow>[] = [
     {
       key: "subject",
-      title: "Subject",
+      title: "Question",
       width: "minmax(110px, 1.2fr)",
       order: (a, b) => byName(sessionTitle(a), sessionTitle(b)),
       text: sessionTitle,

@@ -12,6 +12,7 @@
   import { count } from "$lib/format/number";
   import {
     answerSeconds,
+    ANY_PERSON,
     type Candidate,
     describeProtocol,
     formatDoc,
@@ -33,18 +34,13 @@
     protocols: readonly ProtocolView[];
     candidates: readonly Candidate[];
     /** Initial values of the form. */
-    preset: SessionPreset | undefined;
+    preset: SessionPreset;
     onbegin: (plan: Args<"session.start">) => Promise<Outcome>;
-    /** Starts sample agents, and returns their names. */
-    onsamples: () => Promise<string[]>;
-    /** Reason why sample agents cannot be started. */
-    samplesReason: string | null;
     onclose: () => void;
   };
-  const { protocols, candidates, preset, onbegin, onsamples, samplesReason, onclose }: Props =
-    $props();
+  const { protocols, candidates, preset, onbegin, onclose }: Props = $props();
 
-  /** Options of a vote from this form: a yes-or-no question on which every agent is heard. */
+  /** Options of a vote from this form: a yes-or-no question on which every voter is heard. */
   const VOTE_OPTIONS = { options: "yes, no", early: "no" };
   /** Longest time of a session: a day. */
   const MAX_TIMEOUT_MS = 86_400_000;
@@ -56,7 +52,9 @@
   };
   const defaultsOf = (protocol: string) => (protocol === "vote" ? VOTE_OPTIONS : {});
 
-  const initial = untrack(() => preset) ?? { protocol: "vote" };
+  const initial = untrack(() => preset);
+  const asksPeople =
+    initial.protocol === "vote" && initial.participants?.includes(ANY_PERSON) === true;
   let selectedProtocol = $state(initial.protocol);
   let subject = $state(initial.subject ?? "");
   let document = $state.raw(initial.document);
@@ -76,7 +74,7 @@
   const eligible = $derived(
     candidates.filter(({ kind }) => kind === "agent" || !protocol?.agents_only),
   );
-  /** Chosen participants that are available. Sample agents join once they have started. */
+  /** Chosen participants that are available. */
   const invited = $derived(chosen.filter((name) => eligible.some(({ id }) => id === name)));
   const timeoutSeconds = $derived(enteredSeconds ?? String(answerSeconds(invited)));
   const isVote = $derived(protocol?.name === "vote");
@@ -96,17 +94,16 @@
     ),
   );
   const responseTimeoutMs = $derived(Math.round(Number(timeoutSeconds) * 1_000));
-  const reason = $derived(
-    protocol === undefined
-      ? "Loading…"
-      : invited.length < protocol.min_participants
-        ? "Choose participants."
-        : invited.length > protocol.max_participants
-          ? `At most ${count(protocol.max_participants)} participants.`
-          : !Number.isSafeInteger(responseTimeoutMs) || responseTimeoutMs < 10
-            ? "Enter a timeout."
-            : null,
-  );
+  const reason = $derived.by(() => {
+    if (protocol === undefined) return "Loading…";
+    if (isVote && wholeSubject(subject, document) === "") return "Enter a question.";
+    if (invited.length < protocol.min_participants) return "Choose participants.";
+    if (invited.length > protocol.max_participants)
+      return `At most ${count(protocol.max_participants)} participants.`;
+    return Number.isSafeInteger(responseTimeoutMs) && responseTimeoutMs >= 10
+      ? null
+      : "Enter a timeout.";
+  });
   const plan = $derived.by((): Args<"session.start"> | null => {
     if (reason !== null || protocol === undefined) return null;
     const filledOptions = options.flatMap(({ name }): [string, string][] => {
@@ -130,12 +127,6 @@
     optionInputs = { ...defaultsOf(name) };
   }
 
-  async function chooseSamples(): Promise<void> {
-    const place = new Place(() => chosen);
-    const samples = await onsamples();
-    if (place.hasSameInput()) chosen = samples;
-  }
-
   async function begin(): Promise<void> {
     if (busy || plan === null) return;
 
@@ -148,7 +139,7 @@
   }
 </script>
 
-<Modal title="Start a session" {onclose}>
+<Modal title={asksPeople ? "Ask people" : "Start a session"} {onclose}>
   <form
     id="start-session"
     onsubmit={(event) => {
@@ -158,7 +149,7 @@
   >
     <TextField
       label={isVote ? "Question" : "Subject"}
-      placeholder={isVote ? "Shall we run the backup now?" : ""}
+      placeholder={isVote ? "May I restart the router?" : ""}
       maxlength={200}
       bind:value={subject}
     />
@@ -172,11 +163,6 @@
       />
     {/if}
     <Participants candidates={eligible} {invited} onchange={(agents) => (chosen = agents)} />
-    {#if candidates.every(({ kind }) => kind !== "agent") && chosen.length === 0}
-      <div>
-        <Button reason={samplesReason} onclick={chooseSamples}>Add sample agents</Button>
-      </div>
-    {/if}
     <Folded bind:open={showsMore}>
       <Columns>
         <SelectField
@@ -227,7 +213,9 @@
   </form>
   {#snippet footer()}
     <Button onclick={onclose}>Cancel</Button>
-    <Button type="submit" form="start-session" look="primary" {reason}>Start session</Button>
+    <Button type="submit" form="start-session" look="primary" {reason}
+      >{asksPeople ? "Ask" : "Start session"}</Button
+    >
   {/snippet}
 </Modal>
 

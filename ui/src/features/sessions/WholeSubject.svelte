@@ -16,10 +16,10 @@
 <div>
   {#if text === undefined}
     <Button small onclick={async () => (text = await onload())}>
-      Show the whole subject ({bytes(sizeBytes)})
+      Show the whole text ({bytes(sizeBytes)})
     </Button>
   {:else}
-    <Button small onclick={() => (text = undefined)}>Hide the subject</Button>
+    <Button small onclick={() => (text = undefined)}>Hide the text</Button>
     <pre>{text}</pre>
   {/if}
 </div>

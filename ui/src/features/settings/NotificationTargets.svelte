@@ -29,7 +29,7 @@
     webhook: {
       label: "Webhook",
       field: "Web address",
-      hint: "Gets each alert as JSON, by POST.",
+      hint: "Gets each message as JSON, by POST.",
       fault: "Enter an address that begins with https:// or http://, without spaces.",
     },
   } as const satisfies Record<TargetKind, object>;

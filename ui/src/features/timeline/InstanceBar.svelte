@@ -18,8 +18,10 @@
   };
   const { bar, today, isTabStop, nodeName, onhover, onfocus }: Props = $props();
 
-  /** Minimum size of a bar with a label, in pixels. */
-  const [MIN_LABELLED_WIDTH, MIN_LABELLED_HEIGHT] = [44, 11];
+  /** Minimum width of a bar with a label, in pixels. */
+  const MIN_LABELLED_WIDTH = 44;
+  /** Width in pixels that most names need. */
+  const NAME_WIDTH = 120;
 
   /**
    * The instance keeps its identity while the bar moves, so deriving the label from it avoids
@@ -27,6 +29,9 @@
    */
   const instance = $derived(bar.instance);
   const label = $derived(instanceLabel(instance, today, nodeName));
+  const isNameOutside = $derived(
+    bar.width < NAME_WIDTH && bar.roomBefore > Math.max(bar.width, MIN_LABELLED_WIDTH),
+  );
 </script>
 
 <a
@@ -51,11 +56,19 @@
   onblur={() => onhover(false)}
 >
   {#if bar.arrived}<i class="diamond"></i>{/if}
-  {#if bar.width > MIN_LABELLED_WIDTH && bar.height >= MIN_LABELLED_HEIGHT}<span
-      >{instance.agent}</span
-    >{/if}
+  {#if bar.width > MIN_LABELLED_WIDTH && !isNameOutside}<span>{instance.agent}</span>{/if}
   {#each bar.restarts as left, i (i)}<i class="notch" style:left="{left}px"></i>{/each}
 </a>
+{#if isNameOutside}
+  <span
+    class="outside clip"
+    aria-hidden="true"
+    style:left="{bar.left - bar.roomBefore}px"
+    style:top="{bar.top}px"
+    style:width="{bar.roomBefore}px"
+    style:line-height="{bar.height}px">{instance.agent}</span
+  >
+{/if}
 
 <style>
   a {
@@ -100,6 +113,13 @@
   span {
     position: relative;
     padding: 0 var(--space-2) 0 var(--space-3);
+  }
+
+  .outside {
+    position: absolute;
+    font-size: var(--text-tiny);
+    text-align: right;
+    pointer-events: none;
   }
 
   .diamond {

@@ -21,8 +21,6 @@
     asTable: boolean;
     /** Name filter. All agents are shown if none matches. */
     text?: string;
-    /** Names of the agents to show. Only the nodes that ran these agents get a lane. */
-    only?: readonly string[];
     nodeName: (id: string) => string;
     onselect: (agent: string) => void;
     /** Chart above the lanes, which receives the start and the end of their time axis. */
@@ -35,7 +33,6 @@
     range,
     asTable,
     text = "",
-    only,
     nodeName,
     onselect,
     overview,
@@ -86,15 +83,8 @@
   const recentInstances = $derived(
     history.instances.filter((instance) => (instance.until ?? now) >= now - visibleSpanMs),
   );
-  const matchingInstances = $derived(
-    recentInstances.filter(({ agent }) => only?.includes(agent) ?? agent.includes(text)),
-  );
-  const instances = $derived(
-    matchingInstances.length > 0 || only ? matchingInstances : recentInstances,
-  );
-  const lanes = $derived(
-    only ? nodes.filter(({ id }) => instances.some((instance) => instance.node === id)) : nodes,
-  );
+  const matchingInstances = $derived(recentInstances.filter(({ agent }) => agent.includes(text)));
+  const instances = $derived(matchingInstances.length > 0 ? matchingInstances : recentInstances);
   const rangeLabel = $derived(
     range.ms === null
       ? `all events since ${formatTime(beginning, now)}`
@@ -111,11 +101,9 @@
 {/if}
 {#if asTable}
   <InstancesTable {instances} {now} {nodeName} {onselect} />
-{:else if lanes.length === 0}
-  <p class="note">Not placed in this time range.</p>
 {:else}
   <Timeline
-    nodes={lanes}
+    {nodes}
     {instances}
     cordons={history.cordons}
     absences={absencesOf(past.events)}

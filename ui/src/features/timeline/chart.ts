@@ -6,13 +6,13 @@ import type { NodeView } from "$lib/ipc/bindings";
 import type { Absence } from "./absences";
 import { type CordonPeriod, type Instance, packLane } from "./instances";
 
-/** Maximum number of rows in a lane. Further instances are only counted. */
-const MAX_ROWS = 8;
+/** Rows of a lane: its share of all rows, and at least the minimum. Further instances are counted. */
+const [TOTAL_ROWS, MIN_LANE_ROWS] = [90, 8];
 /** Heights in pixels of the name of a lane, the space below a lane, and that between two bars. */
 const [NAME_HEIGHT, FOOTER_HEIGHT, ROW_GAP] = [24, 2, 2];
-/** Height in pixels that all lanes share. Rows become thinner, so that every lane stays visible. */
+/** Height in pixels that all lanes share. Rows become thinner as long as a name fits; then the chart scrolls. */
 const CHART_HEIGHT = 300;
-const [MIN_ROW_HEIGHT, MAX_ROW_HEIGHT] = [5, 18];
+const [MIN_ROW_HEIGHT, MAX_ROW_HEIGHT] = [16, 18];
 /** Minimum width of a bar. */
 const MIN_BAR_WIDTH = 4;
 /** Minimum horizontal distance between an end of an arrow and its control point, in pixels. */
@@ -41,6 +41,8 @@ export type Bar = {
   restarts: readonly number[];
   /** True if the agent came from another node in the time shown. */
   arrived: boolean;
+  /** Free width to the left of the bar, for a name that does not fit inside. */
+  roomBefore: number;
 };
 
 export type Move = { id: string; path: string };
@@ -92,11 +94,12 @@ export function lanesOf(
 ): ChartLane[] {
   const isShown = ({ until }: { until: number | null }): boolean =>
     (until ?? scale.now) >= scale.start;
+  const maxRows = Math.max(MIN_LANE_ROWS, Math.floor(TOTAL_ROWS / nodes.length));
   const packedLanes = nodes.map((view) => {
     const laneInstances = instances.filter(
       (instance) => instance.node === view.id && isShown(instance),
     );
-    return { view, ...packLane(view.id, laneInstances, scale.now, MAX_ROWS) };
+    return { view, ...packLane(view.id, laneInstances, scale.now, maxRows) };
   });
   const rowCount = packedLanes.reduce((sum, { rows }) => sum + rows, 0);
   const room = CHART_HEIGHT - nodes.length * (NAME_HEIGHT + FOOTER_HEIGHT);
@@ -104,22 +107,36 @@ export function lanesOf(
   const rowHeight = Math.min(MAX_ROW_HEIGHT, Math.max(MIN_ROW_HEIGHT, fittingHeight));
   let top = 0;
   return packedLanes.map(({ view, bars, rows, hidden }) => {
+    const rowEnds: number[] = [];
     const lane = {
       view,
       shades: shades.filter((shade) => shade.node === view.id && isShown(shade)),
       top,
       height: NAME_HEIGHT + rows * rowHeight + FOOTER_HEIGHT,
       hidden,
-      bars: bars.map(({ instance, row }) =>
-        barOf(instance, top + NAME_HEIGHT + row * rowHeight, rowHeight - ROW_GAP, scale),
-      ),
+      bars: bars.map(({ instance, row }) => {
+        const bar = barOf(
+          instance,
+          top + NAME_HEIGHT + row * rowHeight,
+          rowHeight - ROW_GAP,
+          scale,
+        );
+        const roomBefore = bar.left - (rowEnds[row] ?? 0);
+        rowEnds[row] = bar.left + bar.width;
+        return { ...bar, roomBefore };
+      }),
     };
     top += lane.height;
     return lane;
   });
 }
 
-function barOf(instance: Instance, top: number, height: number, scale: Scale): Bar {
+function barOf(
+  instance: Instance,
+  top: number,
+  height: number,
+  scale: Scale,
+): Omit<Bar, "roomBefore"> {
   const strip = stripOf(instance, scale);
   const restarts = instance.restarts.filter((at) => at >= scale.start);
   return {

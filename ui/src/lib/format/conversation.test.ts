@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 
 import type { NoteView, ParticipantState, SessionState, SessionView } from "$lib/ipc/bindings";
 
-import { turnsOf } from "./conversation";
+import { adviceOf, turnsOf } from "./conversation";
 
 const note = (fields: Partial<NoteView>): NoteView => ({
   ...{ at: 0, after_us: 0, round: 1, kind: "answered", agent: null },
@@ -61,4 +61,20 @@ test("participant is awaited only while the session runs", () => {
   expect(labelIn("running")).toBe("Not answered yet");
   expect(labelIn("settled")).toBe("Not needed");
   expect(labelIn("expired")).toBe("No answer");
+});
+
+test("person sees the advice of a model, and no agent passes for a person", () => {
+  const participants = [
+    { agent: "model/qwen3", state: "answered", kind: { model: { model: "qwen3" } }, advises: true },
+    { agent: "person/fake", state: "awaited", advises: true },
+    { agent: "person/desk", state: "awaited", kind: { person: { node: "a" } }, advises: false },
+  ];
+  const journal = [reply("model/qwen3", { option: "approve", reason: "Harmless." })];
+  const vote = { ...session(journal), round: 1, participants } as SessionView;
+
+  expect(adviceOf(vote)).toMatchObject([
+    { speaker: "qwen3", label: "Advises approve", text: "Harmless." },
+    { speaker: "person/fake" },
+  ]);
+  expect(turnsOf(vote).at(-1)?.speaker).toBe("Person at desk");
 });

@@ -1,6 +1,6 @@
 // Reads the journal of a session as a conversation.
 
-import type { NoteView, SessionView } from "$lib/ipc/bindings";
+import type { NoteView, ParticipantView, SessionView } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
 import { count, pluralize } from "./number";
@@ -17,6 +17,8 @@ type Statement = {
 /** Contribution of a participant, or the wait for it. */
 export type Turn = Statement & {
   agent: string;
+  /** Name of the participant on the screen. */
+  speaker: string;
   node: string | null;
   /** Position of the agent among the participants. */
   seat: number;
@@ -47,6 +49,19 @@ const isFields = (value: unknown): value is Fields =>
   typeof value === "object" && value !== null && !Array.isArray(value);
 const entriesOf = (value: unknown) => (isFields(value) ? Object.entries(value) : []);
 
+/** Returns the name of a participant on the screen: `person/attic` is "Person at attic". */
+export function participantName(name: string): string {
+  if (name === "person/anyone") return "Any person";
+  return name.replace(/^person\//u, "Person at ").replace(/^model\//u, "");
+}
+
+/** Like `participantName`, but no agent passes for a person or a model by its name. */
+export function speakerOf({ participants }: SessionView, name: string): string {
+  const { kind, node } = participants.find(({ agent }) => agent === name) ?? {};
+  if (kind === undefined) return name;
+  return name === "person/anyone" && node !== null ? "A person" : participantName(name);
+}
+
 /** Parses a JSON object; any other text has no fields. */
 export function parseFields(text: string): Fields {
   try {
@@ -58,7 +73,8 @@ export function parseFields(text: string): Fields {
 }
 
 /** Puts a response into words. The fields of the response identify the request. */
-function statementOf(note: NoteView, phase: string, agents: readonly string[]): Statement {
+function statementOf(note: NoteView, phase: string, session: SessionView): Statement {
+  const { participants } = session;
   const fields = parseFields(note.text);
   const { option, abstain, vote, confidence, price, decline, accept, proposal, answer } = fields;
   const { reason, terms, critique, demands, scores } = fields;
@@ -68,11 +84,15 @@ function statementOf(note: NoteView, phase: string, agents: readonly string[]): 
     text: textOf(text),
   });
 
-  if (typeof option === "string") return say(`Votes ${option}`, OPTION_TONES[option] ?? "active");
+  if (typeof option === "string") {
+    const isAdvice = participants.some(({ agent, advises }) => agent === note.agent && advises);
+    return say(`${isAdvice ? "Advises" : "Votes"} ${option}`, OPTION_TONES[option] ?? "active");
+  }
   if (abstain === true) return say("Abstains", "idle");
   if (vote !== undefined) {
     const approval = NAMED_VOTES[textOf(vote)] ?? Number(vote);
-    const label = `${approval} % in favour, ${Number(confidence ?? 100)} % sure`;
+    const certainty = confidence === undefined ? "" : `, ${Number(confidence)} % sure`;
+    const label = `${approval} % in favour${certainty}`;
     return say(label, approval === 50 ? "idle" : approval > 50 ? "ok" : "warn");
   }
   if (typeof price === "number") return say(`Offers ${count(price)}`, "active", terms);
@@ -82,7 +102,8 @@ function statementOf(note: NoteView, phase: string, agents: readonly string[]): 
     return say(phase === "awarding" ? "Refuses" : "Objects", "warn", critique ?? reason);
   if (proposal !== undefined)
     return say(phase === "revising" ? "Revises" : "Proposes", "active", proposal);
-  if (answer !== undefined) return say("Answers", "active", answer);
+  if (answer !== undefined)
+    return say("Answers", "active", `${textOf(answer)}\n\n${textOf(reason)}`.trim());
   if (demands !== undefined) {
     const amounts = entriesOf(demands).map(([name, amount]) => `${count(Number(amount))} ${name}`);
     return say("Requests", "active", `Asks for ${joinList(amounts).join("") || "nothing"}.`);
@@ -90,10 +111,10 @@ function statementOf(note: NoteView, phase: string, agents: readonly string[]): 
   if (scores !== undefined) {
     // Judges see the answers by number, and the score for a judge's own answer does not count.
     const lines = entriesOf(scores).flatMap(([number, points]) => {
-      const author = agents[Number(number) - 1] ?? `Answer ${number}`;
+      const author = participants[Number(number) - 1]?.agent ?? `Answer ${number}`;
       return author === note.agent
         ? []
-        : [`- ${author}: **${pluralize(Number(points), "point")}**`];
+        : [`- ${speakerOf(session, author)}: **${pluralize(Number(points), "point")}**`];
     });
     return say("Scores", "active", `${textOf(reason)}\n\n${lines.join("\n")}`.trim());
   }
@@ -106,7 +127,7 @@ function remarkOf({ row, participants }: SessionView, agent: string): string {
   if (row.protocol === "allocation" && row.state === "settled" && remark !== "")
     return `Gets ${remark}`;
   return row.protocol === "weighted"
-    ? toTitle(/weight [\d.]+ \(.*?\)/u.exec(remark)?.[0] ?? "")
+    ? toTitle(/only advises|counts for .*? of the result/u.exec(remark)?.[0] ?? "")
     : "";
 }
 
@@ -125,6 +146,7 @@ export function turnsOf(session: SessionView): Turn[] {
     const { tokens } = parseFields(note?.text ?? "");
     turns.push({
       ...{ ...statement, agent, state, seat: seats.indexOf(agent) },
+      speaker: speakerOf(session, agent),
       node: note?.node ?? participants[agents.indexOf(agent)]?.node ?? null,
       chapter: proposals > 0 ? `Round ${proposals}` : (CHAPTERS[phase] ?? toTitle(phase)),
       remark: state === "answered" ? remarkOf(session, agent) : "",
@@ -145,9 +167,9 @@ export function turnsOf(session: SessionView): Turn[] {
       const failure = turns.findLast(({ agent }) => agent === note.agent);
       if (failure) failure.remark = `${note.text} steps in`;
     } else if (note.kind === "answered" && note.agent !== null) {
-      add(note.agent, "answered", statementOf(note, request?.text ?? "", agents), note);
+      add(note.agent, "answered", statementOf(note, request?.text ?? "", session), note);
     } else if (note.kind === "failed" && note.agent !== null) {
-      const text = `${note.agent} ${note.text}.`;
+      const text = `${speakerOf(session, note.agent).replace("Any person", "People")} ${note.text}.`;
       add(note.agent, "failed", { label: "No answer", tone: "bad", text }, note);
     }
   }
@@ -159,3 +181,18 @@ export function turnsOf(session: SessionView): Turn[] {
   }
   return turns;
 }
+
+/** Returns what the others say in the current round, for a person whose turn it is. */
+export function adviceOf(session: SessionView): Turn[] {
+  // The authors and the judges of a panel work independently.
+  if (session.row.protocol === "panel") return [];
+
+  const journal = session.journal.filter(({ round }) => round === session.round);
+  const people = session.participants.filter(isPerson).map(({ agent }) => agent);
+  return turnsOf({ ...session, journal }).filter(
+    ({ agent, state }) => state !== "awaited" || !people.includes(agent),
+  );
+}
+
+export const isPerson = ({ kind }: ParticipantView): boolean =>
+  kind !== undefined && "person" in kind;

@@ -11,7 +11,7 @@ const CATEGORIES = {
   nodes: "Computers",
   pairing: "Pairing",
   consensus: "Consensus",
-  alerts: "Alerts",
+  problems: "Problems",
   applications: "Application",
   market: "Market",
   schedules: "Schedules",
@@ -97,6 +97,9 @@ const APPEARANCES = {
   counter_changed: { category: "applications", tone: "idle" },
   variable_written: { category: "applications", tone: "idle" },
   reported: { category: "applications", tone: "idle" },
+  device_paired: { category: "pairing", tone: "active" },
+  device_revoked: { category: "pairing", tone: "warn" },
+  device_requested: { category: "pairing", tone: "idle" },
   assistant_called: { category: "applications", tone: "idle" },
   credits_issued: { category: "market", tone: "active" },
   auction_opened: { category: "market", tone: "active" },
@@ -106,11 +109,10 @@ const APPEARANCES = {
   session_ended: { category: "sessions", tone: "ok" },
   person_asked: { category: "sessions", tone: "active" },
   person_answered: { category: "sessions", tone: "ok" },
-  alert_raised: { category: "alerts", tone: "bad" },
-  alert_cleared: { category: "alerts", tone: "ok" },
-  alert_muted: { category: "alerts", tone: "idle" },
-  alert_unmuted: { category: "alerts", tone: "idle" },
-  alert_acknowledged: { category: "alerts", tone: "active" },
+  problem_opened: { category: "problems", tone: "bad" },
+  problem_ended: { category: "problems", tone: "ok" },
+  problem_dismissed: { category: "problems", tone: "idle" },
+  problem_restored: { category: "problems", tone: "active" },
   schedule_failed: { category: "schedules", tone: "bad" },
   schedule_missed: { category: "schedules", tone: "warn" },
   workflow_done: { category: "workflows", tone: "ok" },
@@ -128,7 +130,7 @@ export const eventCategory = (event: EventRecord): string =>
   CATEGORIES[appearanceOf(event).category];
 
 /**
- * Returns the tone of an event. The kind determines the tone, except for exits, raised alerts and
+ * Returns the tone of an event. The kind determines the tone, except for exits, problems and
  * calls of assistants.
  */
 export function eventTone(event: EventRecord): Tone {
@@ -138,7 +140,7 @@ export function eventTone(event: EventRecord): Tone {
     if (payload.reason.kind === "stopped") return "idle";
     if (payload.reason.kind === "exited" && payload.reason.code === 0) return "idle";
   }
-  if (payload.kind === "alert_raised" && payload.severity !== "critical") return "warn";
+  if (payload.kind === "problem_opened" && payload.severity !== "critical") return "warn";
   if (payload.kind === "assistant_called" && payload.outcome !== "succeeded") return "warn";
   return appearanceOf(event).tone;
 }

@@ -15,7 +15,7 @@ function event(origin: string, seconds: number, payload: EventView["payload"]): 
 function sentenceOf(payload: EventKind): Sentence {
   if (payload.kind === "reported") return [payload.type];
   if (
-    (payload.kind === "alert_raised" || payload.kind === "alert_cleared") &&
+    (payload.kind === "problem_opened" || payload.kind === "problem_ended") &&
     "node" in payload.subject
   ) {
     return [`${payload.kind} on `, payload.subject, ": value"];
@@ -33,10 +33,10 @@ const member = (kind: "member_up" | "member_suspected", node: string): EventKind
   node,
 });
 const down = (node: string): EventKind => ({ kind: "member_down", node, cause: "silent" });
-const nodeLostAlert = (kind: "alert_raised" | "alert_cleared", node: string): EventKind =>
-  kind === "alert_raised"
-    ? { kind, rule: "node_lost", subject: { node }, severity: "critical", value: null, episode: 1 }
-    : { kind, rule: "node_lost", subject: { node }, raised: 0, episode: 1 };
+const nodeLostAlert = (kind: "problem_opened" | "problem_ended", node: string): EventKind =>
+  kind === "problem_opened"
+    ? { kind, rule: "node_lost", subject: { node }, severity: "critical", text: "", episode: 1 }
+    : { kind, rule: "node_lost", subject: { node }, text: "", episode: 1 };
 const names = (agentCount: number) => Array.from({ length: agentCount }, (_, i) => `worker.${i}`);
 
 const text = (fold: Fold): string => sentenceText(lineOf(fold).parts, (id) => id);
@@ -58,19 +58,19 @@ function outage(agentCount: number): { before: EventView[]; after: EventView[] }
       event("a", 6, { kind: "agent_placed", name, reason: "node_down" }),
       event("a", 7, { kind: "agent_started", name }),
     ]),
-    event("a", 16, nodeLostAlert("alert_raised", "c")),
+    event("a", 16, nodeLostAlert("problem_opened", "c")),
     event("c", 8, {
-      kind: "alert_raised",
+      kind: "problem_opened",
       rule: "no_quorum",
       subject: { node: "c" },
       severity: "critical",
-      value: 1,
+      text: "",
       episode: 1,
     }),
   ];
   const after = [
     ...pairs.map(([reporter, subject]) => event(reporter, 31, member("member_up", subject))),
-    event("b", 32, nodeLostAlert("alert_cleared", "c")),
+    event("b", 32, nodeLostAlert("problem_ended", "c")),
     ...names(agentCount).flatMap((name) => [
       event("a", 31, { kind: "claim_lost", name, winner: "c", reason: "epoch", won: {}, lost: {} }),
       event("a", 32, { kind: "agent_exited", name, reason: { kind: "stopped" }, next: "stopping" }),
@@ -134,16 +134,17 @@ test("events that precede the failure of an agent are folded into the failure's 
   expect(lines([...names(4).map(placed), started])).toEqual(["4 agents: 1 started, 3 starting"]);
 });
 
-test("alerts of one rule are one line, and name each node once", () => {
+test("repetitions of a problem are one line", () => {
   const alertFields = (node: string) => ({ rule: "cpu", subject: { node }, episode: 1 }) as const;
   const raised = (node: string, at: number) =>
-    event("a", at, { kind: "alert_raised", ...alertFields(node), severity: "warning", value: 100 });
-  const cleared = event("a", 9, { kind: "alert_cleared", ...alertFields("b"), raised: 0 });
+    event("a", at, { kind: "problem_opened", ...alertFields(node), severity: "warning", text: "" });
+  const cleared = event("a", 9, { kind: "problem_ended", ...alertFields("b"), text: "" });
   expect(lines([raised("a", 1), raised("b", 2), raised("a", 3), cleared])).toEqual([
-    "alert_cleared on b: value",
-    "alert_raised on a and b",
+    "problem_ended on b: value",
+    "problem_opened on a: value (2 times)",
+    "problem_opened on b: value",
   ]);
-  expect(lines([raised("a", 1)])).toEqual(["alert_raised on a: value"]);
+  expect(lines([raised("a", 1)])).toEqual(["problem_opened on a: value"]);
 });
 
 test("merged event counts once per occurrence or agent", () => {
@@ -189,7 +190,7 @@ function takeover(to: string, at: number, name: string, names?: string[]): Event
 const loss = () => [
   event("a", 1, member("member_suspected", "c")),
   event("b", 6, down("c")),
-  event("a", 16, nodeLostAlert("alert_raised", "c")),
+  event("a", 16, nodeLostAlert("problem_opened", "c")),
 ];
 
 test("failover is one story, with its cause first", () => {

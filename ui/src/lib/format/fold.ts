@@ -3,7 +3,6 @@
 import type { EventKind, EventRecord, EventView, Sentence, SentencePart } from "$lib/ipc/bindings";
 
 import type { Tone } from "./agent";
-import { ruleKey, subjectKey } from "./alert";
 import {
   splitByAgent,
   eventCategory,
@@ -15,7 +14,7 @@ import {
 import { count } from "./number";
 import { findStories, isDuring, type Story, storySentence } from "./story";
 import { span } from "./time";
-import { groupBy, joinList, listOrCount } from "./text";
+import { groupBy, joinList } from "./text";
 
 /** One event, or several events with a common cause. */
 export type Fold = {
@@ -55,9 +54,6 @@ export function foldEvents(events: Iterable<EventView>, maxLines = Infinity): Fo
 
 /** Kinds of events that concern programs or the administration of Covey rather than its users. */
 const ROUTINE_KINDS: ReadonlySet<EventKind["kind"]> = new Set([
-  "alert_acknowledged",
-  "alert_muted",
-  "alert_unmuted",
   "breaker_changed",
   "credits_issued",
   "events_omitted",
@@ -66,6 +62,8 @@ const ROUTINE_KINDS: ReadonlySet<EventKind["kind"]> = new Set([
   "namespace_set",
   "node_started",
   "person_asked",
+  "problem_dismissed",
+  "problem_restored",
   "rate_reset",
   "setting_changed",
   "state_restored",
@@ -111,7 +109,7 @@ function isOutageOf(story: Story, burst: Burst): boolean {
   const isAboutLoss = ({ payload }: EventView) =>
     payload.kind === "member_down" || payload.kind === "member_suspected"
       ? payload.node === story.from
-      : payload.kind === "alert_raised" &&
+      : payload.kind === "problem_opened" &&
         (!("node" in payload.subject) || payload.subject.node === story.from);
   return burst.every(isAboutLoss) && burst.some((event) => isDuring(story, event));
 }
@@ -222,10 +220,10 @@ function topicOf({ origin, payload }: EventRecord): string {
     case "member_suspected":
     case "member_down":
       return "connection";
-    case "alert_raised":
-    case "alert_cleared":
+    case "problem_opened":
+    case "problem_ended":
       if (payload.rule === "node_lost" || payload.rule === "no_quorum") return "connection";
-      return `${payload.kind} ${ruleKey(payload.rule)}`;
+      return JSON.stringify([payload.kind, payload.rule, payload.subject]);
     case "agent_exited":
       return payload.next === "failed" ? "failed" : "agents";
     case "agent_start_requested":
@@ -252,15 +250,6 @@ export function lineOf({ events }: Fold): Line {
   const line = singleLine(newest);
   if (events.length === 1 && payload.names === undefined) return line;
   if (topicOf(newest) === "connection") return connectionLine(newest, events);
-  if (payload.kind === "alert_raised" || payload.kind === "alert_cleared") {
-    const subjects = subjectsOf(events);
-    if (subjects.length > 1) {
-      // The sentence of an alert is its title, its subject, and then its value.
-      const title = newest.sentence.slice(0, 1);
-      const noun = "node" in payload.subject ? "computer" : Object.keys(payload.subject).join();
-      return { ...line, parts: [...title, ...listOrCount(subjects, noun)] };
-    }
-  }
   if (payload.kind === "node_started") {
     const nodes = [...new Set(events.map(({ origin }) => origin))];
     const names = joinList(nodes.map((node): SentencePart => ({ node })));
@@ -284,16 +273,6 @@ export function tonesOf(fold: Fold): Tone[] {
 
 function singleLine(event: EventView): Line {
   return { tone: eventTone(event), label: eventLabel(event), parts: eventSentence(event) };
-}
-
-/** Returns the distinct subjects (nodes, agents or schedules) of the alerts in `events`. */
-function subjectsOf(events: readonly EventRecord[]): SentencePart[] {
-  const subjects = events.flatMap(({ payload }) =>
-    payload.kind === "alert_raised" || payload.kind === "alert_cleared" ? [payload.subject] : [],
-  );
-  return [...groupBy(subjects, subjectKey).values()].flatMap(([subject]) =>
-    "cluster" in subject ? [] : [subject],
-  );
 }
 
 /** Counts the occurrences that `events` stand for. */
@@ -361,7 +340,7 @@ function connectionLine(newest: EventView, events: readonly EventRecord[]): Line
       reports.push({ reporter: origin, subject: payload.node });
       outageCount = Math.max(outageCount, payload.times ?? 1);
       from = Math.min(from, payload.since ?? stamp.wall);
-    } else if (payload.kind === "alert_raised") {
+    } else if (payload.kind === "problem_opened") {
       wasLost ||= payload.rule === "node_lost";
     }
   }

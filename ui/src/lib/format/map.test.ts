@@ -8,6 +8,7 @@ const queued: MapView = {
   ...{ id: 1, kind: "map", name: "film", command: "render {}", at: 0, total: 40 },
   ...{ succeeded: 12, failed: 1, cancelled: 0, queued: 27, running: {}, renamed: 0 },
   can_resume: false,
+  can_repeat: false,
 };
 
 test("map is running only while a job of it is", () => {

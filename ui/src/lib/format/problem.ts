@@ -1,6 +1,6 @@
 // Layout of the node's list of problems. The node supplies the sentences.
 
-import type { ProblemView, Remedy } from "$lib/ipc/bindings";
+import type { AgentView, ProblemView, Remedy } from "$lib/ipc/bindings";
 
 import { formatTime } from "./time";
 import { groupBy } from "./text";
@@ -28,4 +28,27 @@ export function firstProblems<P extends Pick<ProblemView, "kind">>(
   const firstOfKinds = [...groupBy(problems, ({ kind }) => kind).values()].map(([first]) => first);
   const shown = new Set([...new Set([...firstOfKinds, ...problems])].slice(0, MAX_SHOWN));
   return problems.filter((problem) => shown.has(problem));
+}
+
+/** Notices that other parts of an agent's page state, with more to do about them. */
+const STATED_ON_PAGE: readonly ProblemView["kind"][] = [
+  "data_unconfirmed",
+  "data_unprotected",
+  "no_failover",
+  "no_snapshots",
+  "update_available",
+];
+
+/** Returns the problems for the top of the page of these agents. */
+export function problemsOnPage(
+  problems: readonly ProblemView[],
+  agents: readonly Pick<AgentView, "id" | "replica_of">[],
+): ProblemView[] {
+  const names = new Set(agents.flatMap(({ id, replica_of }) => [id, replica_of]));
+  const isAboutAgents = ({ subject, affects }: ProblemView) =>
+    ("agent" in subject ? [subject.agent] : affects).some((name) => names.has(name));
+
+  return problems
+    .filter(isAboutAgents)
+    .filter((problem) => !(isNotice(problem) && STATED_ON_PAGE.includes(problem.kind)));
 }

@@ -69,9 +69,12 @@ export function hostOf(link: string): string {
   }
 }
 
-/** Asker of a question. */
-export function askerOf({ agent, by }: QuestionView, nodeName: (id: string) => string): string {
-  return agent ?? `a program on ${nodeName(by)}`;
+/** Names the agent that asks, or else the computer. */
+export function describeAsker(
+  { agent, by }: QuestionView,
+  nodeName: (id: string) => string,
+): string {
+  return agent === null ? `Asked on ${nodeName(by)}.` : `Asked by ${agent}.`;
 }
 
 /** Describes the deadline, with the answer that applies after it. */

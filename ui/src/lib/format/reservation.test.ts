@@ -2,31 +2,28 @@ import { expect, test } from "vitest";
 
 import type { ReservationView } from "$lib/ipc/bindings";
 
-import { calendarWeek, describeBooking } from "./reservation";
+import { findObstacle, reservedTime } from "./reservation";
 
-const at = (day: number, hour: number) => new Date(2027, 0, day, hour).getTime();
-const slot = (reservation: number, start: number, end: number): ReservationView => ({
-  reservation,
-  terms: { target: { model: "llama" }, start, end },
-  phase: "ended",
-  holder: "owner/1",
-  price: 40,
-  refund: 20,
+const at = (hour: number) => new Date(2027, 0, 4, hour).getTime();
+const slot = (start: number, end: number, price: number | null = null): ReservationView => ({
+  reservation: start,
+  terms: { target: { model: "llama" }, start: at(start), end: at(end) },
+  phase: "booked",
+  holder: "attic",
+  price,
+  refund: null,
+  contests: [],
 });
 
-test("reservation stands on each day that it touches", () => {
-  const slots = [slot(1, at(4, 22), at(5, 6)), slot(2, at(5, 20), at(6, 0))];
-  const numbers = (weeks: number) =>
-    calendarWeek(slots, at(4, 12), weeks).map((day) =>
-      day.reservations.map(({ reservation }) => reservation),
-    );
-
-  expect(numbers(0)).toEqual([[1], [1, 2], [], [], [], [], []]);
-  expect(numbers(1).flat()).toEqual([]);
+test("time names its start until it has begun", () => {
+  expect(reservedTime(slot(17, 18), at(12))).toBe("from 17:00 to 18:00");
+  expect(reservedTime({ ...slot(17, 18), phase: "active" }, at(17))).toBe("until 18:00");
 });
 
-test("booking names its refund", () => {
-  expect(describeBooking(slot(1, 0, 1), () => "attic")).toBe(
-    "attic for 40 credits, 20 credits refunded",
-  );
+test("only overlapping time of others is in the way, and won time first", () => {
+  const views = [slot(10, 12), slot(12, 14, 5)];
+
+  expect(findObstacle(views, slot(9, 12).terms, "desk")).toBe(views[0]);
+  expect(findObstacle(views, slot(9, 13).terms, "desk")).toBe(views[1]);
+  expect(findObstacle(views, slot(9, 13).terms, "attic")).toBeUndefined();
 });

@@ -1,38 +1,13 @@
-// Labels of reservations, and their places in a calendar.
+// Words about reservations, and the search for one that is in the way.
 
-import type {
-  ReservationPhase,
-  ReservationTarget,
-  ReservationTerms,
-  ReservationView,
-} from "$lib/ipc/bindings";
+import type { ReservationTarget, ReservationTerms, ReservationView } from "$lib/ipc/bindings";
 
-import type { Tone } from "./agent";
-import { formatAccount, formatCredits } from "./market";
 import { dayOfYear, minuteOfDay } from "./time";
 
 type NodeName = (id: string) => string;
 
-export const RESERVATION_PHASES = {
-  offered: { label: "Open for bids", tone: "moving" },
-  booked: { label: "Booked", tone: "ok" },
-  active: { label: "Reserved now", tone: "active" },
-  ended: { label: "Ended", tone: "idle" },
-  released: { label: "Given up", tone: "idle" },
-  cancelled: { label: "Cancelled", tone: "idle" },
-} as const satisfies Record<ReservationPhase, { label: string; tone: Tone }>;
-
-const WEEK_DAYS = 7;
-
 export function targetName(target: ReservationTarget, nodeName: NodeName): string {
   return "computer" in target ? nodeName(target.computer) : target.model;
-}
-
-/** Formats a time slot: `18:00 to 19:00`, with the days if the slot spans more than one. */
-export function slotTimes({ start, end }: ReservationTerms): string {
-  const isOneDay = dayOfYear(start) === dayOfYear(end - 1);
-  const format = (at: number) => (isOneDay ? "" : `${dayOfYear(at)} `) + minuteOfDay(at);
-  return `${format(start)} to ${format(end)}`;
 }
 
 /** Formats a time slot with its day. */
@@ -41,33 +16,34 @@ export function slotDate({ start, end }: ReservationTerms): string {
   return `${dayOfYear(start)} ${minuteOfDay(start)} to ${endDay}${minuteOfDay(end)}`;
 }
 
-/** Names the holder, the price and the refund; empty before the sale. */
-export function describeBooking(view: ReservationView, nodeName: NodeName): string {
-  const { holder, price, refund } = view;
-  if (holder === null || price === null) return "";
-  const sale = `${formatAccount(holder, nodeName)} for ${formatCredits(price)}`;
-  return refund === null || refund === 0 ? sale : `${sale}, ${formatCredits(refund)} refunded`;
+/** Formats the time of a reservation: `until 18:00` once it has begun, else `from 17:00 to 18:00`. */
+export function reservedTime({ terms, phase }: ReservationView, now: number): string {
+  const format = (at: number, knownDay: number) =>
+    (dayOfYear(at) === dayOfYear(knownDay) ? "" : `${dayOfYear(at)} `) + minuteOfDay(at);
+
+  if (phase === "active") return `until ${format(terms.end, now)}`;
+  return `from ${format(terms.start, now)} to ${format(terms.end, terms.start)}`;
 }
 
-/**
- * Returns seven local days, each with the reservations that touch that day. The first day is
- * `weeks` weeks after that of `now`.
- */
-export function calendarWeek(
-  reservations: readonly ReservationView[],
-  now: number,
-  weeks: number,
-): { start: number; reservations: ReservationView[] }[] {
-  const today = new Date(now);
-  const midnight = (day: number) =>
-    new Date(
-      today.getFullYear(),
-      today.getMonth(),
-      today.getDate() + weeks * WEEK_DAYS + day,
-    ).getTime();
-  return Array.from({ length: WEEK_DAYS }, (_, day) => {
-    const [start, end] = [midnight(day), midnight(day + 1)];
-    const touches = ({ terms }: ReservationView) => terms.start < end && terms.end > start;
-    return { start, reservations: reservations.filter(touches) };
-  });
+export function releaseEffect({ price, contests }: ReservationView): string {
+  if (contests.length > 0) return "The auction ends, and the other bidder gets its time for free.";
+  const refund = price === null ? "" : " Half of the price of the remaining time is refunded.";
+  return `Everyone can use that time again.${refund}`;
+}
+
+/** Returns a reservation of another user than `me` in the wanted time; one that was won comes first. */
+export function findObstacle(
+  views: readonly ReservationView[],
+  wanted: ReservationTerms,
+  me: string,
+): ReservationView | undefined {
+  const key = ({ target }: ReservationTerms) => targetName(target, String).replace(/:latest$/, "");
+  const obstacles = views.filter(
+    ({ terms, holder }) =>
+      holder !== me &&
+      key(terms) === key(wanted) &&
+      terms.start < wanted.end &&
+      wanted.start < terms.end,
+  );
+  return obstacles.find(({ price }) => price !== null) ?? obstacles[0];
 }

@@ -19,7 +19,12 @@ const RUNS = {
 } as const satisfies Record<RunState, { tone: Tone; label: string }>;
 
 /** Returns the tone and label of a run, with the number of planned times that it covers. */
-export function runMark({ state, count: times }: ScheduledRun): { tone: Tone; label: string } {
+export function runMark({ state, reason, count: times }: ScheduledRun): {
+  tone: Tone;
+  label: string;
+} {
+  if (state === "failed" && reason === "cancelled") return { tone: "idle", label: "Cancelled" };
+
   const { tone, label } = RUNS[state];
   return { tone, label: times === 1 ? label : `${label} (${count(times)})` };
 }

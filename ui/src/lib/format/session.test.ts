@@ -9,6 +9,7 @@ import {
   describeSession,
   sessionTitle,
   stateMark,
+  withParticipant,
 } from "./session";
 
 test("running session shows its phase, its responses and the remaining time", () => {
@@ -20,9 +21,7 @@ test("running session shows its phase, its responses and the remaining time", ()
   };
   expect(stateMark(row).label).toBe("Voting");
   expect(describeSession(row)).toBe("2 of 5 answered, 41 s left");
-  expect(describeSession({ ...row, state: "no_quorum" })).toBe(
-    "Too few answered: 2 of the 3 needed",
-  );
+  expect(stateMark({ ...row, state: "settled", summary: "reject" }).label).toBe("Rejected");
   expect(sessionTitle(row)).toMatch(/^Vote of /u);
 });
 
@@ -55,4 +54,13 @@ test("code spans in the documentation of a protocol are quoted", () => {
   expect(formatDoc("With the rule `unanimous` any dissent blocks.")).toBe(
     "With the rule “unanimous” any dissent blocks.",
   );
+});
+
+test("any person and named people replace each other", () => {
+  expect(withParticipant(["person:anyone", "ada"], "person:attic")).toEqual([
+    "ada",
+    "person:attic",
+  ]);
+  expect(withParticipant(["person:a", "person:b"], "person:anyone")).toEqual(["person:anyone"]);
+  expect(withParticipant(["person:a"], "person:b")).toEqual(["person:a", "person:b"]);
 });

@@ -10,7 +10,7 @@ import type {
 } from "$lib/ipc/bindings";
 
 import { acceptsMessages, type Tone } from "./agent";
-import { parseFields } from "./conversation";
+import { isPerson, parseFields, speakerOf } from "./conversation";
 import { count, percent, pluralize } from "./number";
 import { dayOfYear, minuteOfDay, span } from "./time";
 import { toTitle } from "./text";
@@ -28,9 +28,20 @@ export const STATES = {
   cancelled: { label: "Cancelled", tone: "idle" },
 } as const satisfies Record<SessionState, Mark>;
 
-/** Returns the state of a session, or its phase while it runs. */
-export function stateMark({ state, phase }: Pick<SessionRow, "state" | "phase">): Mark {
-  return state === "running" ? { ...STATES.running, label: toTitle(phase) } : STATES[state];
+/** Results of votes that fit in the place of the state. */
+const VERDICTS = new Map<string | undefined, Mark>([
+  ["approve", { label: "Approved", tone: "ok" }],
+  ["reject", { label: "Rejected", tone: "warn" }],
+  ["yes", { label: "Yes", tone: "ok" }],
+  ["no", { label: "No", tone: "warn" }],
+]);
+
+/** Returns the state of a session: its phase while it runs, and the verdict after a vote. */
+export function stateMark({ state, phase, protocol, summary }: SessionRow): Mark {
+  if (state === "running") return { ...STATES.running, label: toTitle(phase) };
+
+  const isDecidedVote = state === "settled" && protocol === "vote";
+  return (isDecidedVote ? VERDICTS.get(summary.split(",")[0]) : undefined) ?? STATES[state];
 }
 
 /** Names of the protocols in plain words. */
@@ -82,11 +93,14 @@ export type Candidate = {
   capabilities: readonly string[];
 };
 
+/** Participant that stands for the first person who answers. */
+export const ANY_PERSON = "person:anyone";
+
 type Computer = Pick<NodeView, "id" | "name" | "role">;
 
 /** Returns the participant for the user of a computer: by its name, unless that is ambiguous. */
 function personAt(node: string | null, computers: readonly Computer[]): string {
-  if (node === null) return "person:anyone";
+  if (node === null) return ANY_PERSON;
   const name = computers.find(({ id }) => id === node)?.name ?? node;
   const namesakes = computers.filter((other) => other.name.toLowerCase() === name.toLowerCase());
   return `person:${namesakes.length > 1 || name === "anyone" ? node : name}`;
@@ -104,11 +118,18 @@ export function candidatesOf(
   });
   const people = computers.filter(({ role }) => role !== "observer");
   return [
-    ...agents.map(({ id, capabilities }) => ({ ...other("agent", id, id), capabilities })),
-    ...models.map((model) => other("model", `model:${model}`, `Model ${model}`)),
+    other("person", ANY_PERSON, "Any person"),
     ...people.map(({ id, name }) => other("person", personAt(id, people), `Person at ${name}`)),
-    other("person", personAt(null, people), "Any person"),
+    ...models.map((model) => other("model", `model:${model}`, `Model ${model}`)),
+    ...agents.map(({ id, capabilities }) => ({ ...other("agent", id, id), capabilities })),
   ];
+}
+
+/** Adds a participant. "Any person" and named people exclude each other: nobody votes twice. */
+export function withParticipant(invited: readonly string[], added: string): readonly string[] {
+  const overlaps = (id: string) =>
+    [id, added].includes(ANY_PERSON) && [id, added].every((name) => name.startsWith("person:"));
+  return [...invited.filter((id) => id !== added && !overlaps(id)), added];
 }
 
 /** Returns the default time to answer in seconds, which suits the slowest participant. */
@@ -126,19 +147,18 @@ export const wholeSubject = (subject: string, document: SubjectDocument | undefi
 
 /** Describes the progress or the outcome of a session. */
 export function describeSession(row: SessionRow): string {
-  if (row.state === "no_quorum") {
-    return `Too few answered: ${count(row.answered)} of the ${count(row.quorum)} needed`;
-  }
   if (row.state !== "running") return row.summary.charAt(0).toUpperCase() + row.summary.slice(1);
   return `${count(row.answered)} of ${count(row.participants)} answered, ${span(row.remaining_ms)} left`;
 }
 
 /** States the result of a session in a sentence, or its progress. */
-export function describeResult({ row, end, tally, text }: SessionView): string {
+export function describeResult(session: SessionView): string {
+  const { row, end, tally, text } = session;
   const { winner, price } = parseFields(end?.kind === "finished" ? end.result : "");
   if (row.state === "settled" && typeof winner === "string") {
     const votes = tally.rows.find(({ label }) => label === winner);
     if (typeof price === "number") return `${winner} gets the task, at a price of ${count(price)}.`;
+    if (votes?.max === 1) return `The answer is “${winner}”.`;
     if (votes)
       return `The answer is “${winner}”, with ${count(votes.amount)} of ${pluralize(votes.max, "vote")}.`;
   }
@@ -147,27 +167,31 @@ export function describeResult({ row, end, tally, text }: SessionView): string {
     return `${count(leader.amount)} of ${pluralize(leader.max, "answer")} agree.`;
   }
   if (row.state === "settled" && row.protocol === "review" && text?.author) {
-    return `The reviewers accepted the text of ${text.author}.`;
+    return `The reviewers accepted the text of ${speakerOf(session, text.author)}.`;
   }
   return `${describeSession(row)}.`;
 }
 
 /** Explains in a sentence how a session reaches its result. */
-export function describeRules({ row, options, participants, tally }: SessionView): string {
-  const agents = pluralize(
-    row.participants,
-    participants.some(({ kind }) => kind !== undefined) ? "participant" : "agent",
-  );
+export function describeRules(session: SessionView): string {
+  const { row, options, participants, tally } = session;
+  const voters = participants.filter(({ advises }) => !advises);
+  const advice = voters.length < participants.length ? " Models and agents only advise." : "";
+  const onlyPeople = voters.every(isPerson);
+  if (onlyPeople && voters.length === 1) return `One person decides.${advice}`;
+
+  const noun = participants.some(({ kind }) => kind !== undefined) ? "participant" : "agent";
+  const agents = onlyPeople ? `${count(voters.length)} people` : pluralize(voters.length, noun);
   const rules: Record<string, string> = {
     vote: `Vote of ${agents}. An answer wins with ${tally.threshold ? `${tally.threshold.label} of the votes` : "the most votes"}.`,
     weighted: `Weighted vote of ${agents}. It passes with ${tally.threshold?.label ?? "enough support"}.`,
     contract_net: `Call for offers to ${agents}. The ${options["award"] === "highest_price" ? "highest" : "lowest"} price gets the task.`,
     allocation: `Resources are shared fairly among ${agents}.`,
-    review: `${participants[0]?.agent ?? "One agent"} writes, and every reviewer must accept. At most ${pluralize(Number(options["rounds"] ?? 1), "round")}.`,
+    review: `${speakerOf(session, participants[0]?.agent ?? "One agent")} writes, and every reviewer must accept. At most ${pluralize(Number(options["rounds"] ?? 1), "round")}.`,
     panel: `${agents} answer and judge. The best score wins.`,
     majority: `Independent answers of ${agents}. An answer wins with more than half.`,
   };
-  return rules[row.protocol] ?? `${protocolLabel(row.protocol)} with ${agents}.`;
+  return (rules[row.protocol] ?? `${protocolLabel(row.protocol)} with ${agents}.`) + advice;
 }
 
 /** Returns the first line of the subject of a session, or else its kind and the time of its start. */

@@ -3,11 +3,13 @@
 import { Channel, invoke } from "@tauri-apps/api/core";
 
 import { type Backend, CommandFault, type LinkState, SILENCE_MS } from "./backend";
+import { insideDemo } from "./demo";
 import type { Frame } from "./protocol";
 import { batch } from "./batch";
 
 export function insideDesktop(): boolean {
-  return "__TAURI_INTERNALS__" in globalThis;
+  // The window of the demo reaches its nodes as a browser does.
+  return "__TAURI_INTERNALS__" in globalThis && !insideDemo();
 }
 
 /** Switch of the desktop app on this device; the caption identifies it. */

@@ -5,6 +5,7 @@ import { hasRole, ROLES } from "$lib/format/node";
 
 import { appearance, setAppearance, toggleTheme } from "./appearance.svelte";
 import { cluster } from "./cluster.svelte";
+import { demoReason, endDemo, startDemo } from "./demo.svelte";
 import { exportCluster } from "./import";
 import { type Binding } from "./keys";
 import { freezePlacement, isFrozen } from "./modes";
@@ -145,12 +146,7 @@ export const ACTIONS: readonly Action[] = [
   goTo("sessions", "Sessions", "g s", "votes negotiation allocation protocols"),
   goTo("models", "Models", "g m", "ai llm chat ollama openai tokens mcp tools"),
   goTo("auctions", "Auctions", "g u", "market credits ledger bids money budgets calendar reserve"),
-  goTo(
-    "load",
-    "Load",
-    "g l",
-    "history night busy gpu temperature metrics cpu memory alerts charts",
-  ),
+  goTo("load", "Load", "g l", "history night busy gpu temperature metrics cpu memory charts"),
   goTo(
     "activity",
     "Activity",
@@ -233,6 +229,8 @@ export const ACTIONS: readonly Action[] = [
   }),
   commandAction("node.retire", { group: "Cluster", run: openThisComputer("retire") }),
   commandAction("node.stop", { group: "Cluster", run: openThisComputer("retire") }),
+  commandAction("demo.start", { group: "Help", reason: demoReason, run: () => void startDemo() }),
+  commandAction("demo.end", { group: "Help", run: () => void endDemo() }),
   commandAction("node.rename", { group: "Cluster", run: openThisComputer("rename") }),
   {
     id: "view.table",

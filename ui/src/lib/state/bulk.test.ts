@@ -9,7 +9,8 @@ import { bulk } from "./bulk.svelte";
 test("failing agent is listed with its cause, and the others still run", async () => {
   const message = "There is no agent b.";
   const fake = new FakeBackend();
-  fake.answer = (_, args) => {
+  fake.answer = (command, args) => {
+    if (command === "agent.list") return ["a", "c"].map((id) => ({ id, phase: null }));
     if ((args as { name: string }).name === "b") {
       throw new CommandFault("unknown_agent", message);
     }

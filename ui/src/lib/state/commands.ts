@@ -23,14 +23,27 @@ import { appearance } from "./appearance.svelte";
 import { awayQuestion } from "./away.svelte";
 import { cluster, replicasOf } from "./cluster.svelte";
 import { askToForce } from "./force.svelte";
-import { notify } from "./notices.svelte";
+import { dismiss, notify, showProgress } from "./notices.svelte";
+import {
+  abandon,
+  moving,
+  type Operation,
+  reportOutcome,
+  restarting,
+  runningNow,
+  starting,
+  stopping,
+} from "./outcome";
 import { go } from "./route.svelte";
 
 export type Result<T> = { ok: true; value: T } | { ok: false; fault: CommandFault; text: string };
 
 const UNANSWERED = "Could not be loaded: Covey did not answer in time.";
-const CANCELLED = "Nothing was changed.";
+export const CANCELLED = "Nothing was changed.";
 const OBSERVING = "Nothing was changed: this panel only observes. The top bar ends that.";
+
+/** Commands whose reply may take minutes. */
+const SLOW_COMMANDS: readonly CommandName[] = ["agent.rollback", "data.restore", "data.send"];
 
 const isChange = (name: CommandName): boolean =>
   COMMANDS.find((entry) => entry.name === name)?.tier !== "read";
@@ -39,10 +52,11 @@ const isChange = (name: CommandName): boolean =>
 const nodeNameByPrefix = (id: string): string =>
   cluster.nodes.find((node) => node.id.startsWith(id))?.name ?? cluster.nodeName(id);
 
-/** Executes a command, and returns its error as a value. */
+/** Executes a command, and returns its error as a value. `progress` is shown until the reply. */
 export async function tryCommand<Name extends CommandName>(
   name: Name,
   args: Args<Name>,
+  progress?: string,
 ): Promise<Result<Commands[Name]["reply"]>> {
   if (appearance().observing && isChange(name)) {
     return { ok: false, fault: new CommandFault("observing", OBSERVING), text: OBSERVING };
@@ -51,6 +65,8 @@ export async function tryCommand<Name extends CommandName>(
   if (confirmation !== undefined && !(await confirmation)) {
     return { ok: false, fault: new CommandFault("cancelled", CANCELLED), text: CANCELLED };
   }
+
+  const notice = progress === undefined ? undefined : showProgress(progress);
   try {
     return { ok: true, value: await backend().call(name, args) };
   } catch (error) {
@@ -60,51 +76,78 @@ export async function tryCommand<Name extends CommandName>(
       return { ok: false, fault, text: UNANSWERED };
     }
     return { ok: false, fault, text: faultSentence(fault, nodeNameByPrefix) };
+  } finally {
+    if (notice !== undefined) dismiss(notice);
   }
 }
 
-/** Executes a command, and shows the result in a notice, which offers `undo`. */
+/**
+ * Executes a command, and shows its outcome in a notice, which offers `undo`. `report` is the text
+ * for a command that is complete with its reply, or else the operation to follow. Returns `true` as
+ * soon as the command is accepted.
+ */
 export async function runCommand<Name extends CommandName>(
-  successText: string,
+  report: string | Operation<Commands[Name]["reply"]>,
   name: Name,
   args: Args<Name>,
   undo?: () => unknown,
 ): Promise<boolean> {
-  let result = await tryCommand(name, args);
+  const isSlow = typeof report !== "string" && SLOW_COMMANDS.includes(name);
+  const progress = isSlow ? report.progress : undefined;
+
+  let result = await tryCommand(name, args, progress);
   if (!result.ok && result.fault.code === "data_at_risk") {
     const title = COMMANDS.find((entry) => entry.name === name)?.title ?? name;
     if (!(await askToForce(title, result.fault))) return false;
-    result = await tryCommand(name, { ...args, force: true });
+    result = await tryCommand(name, { ...args, force: true }, progress);
   }
-  if (result.ok) notify("ok", successText, undo);
-  else if (result.fault.code !== "cancelled") notifyError(result);
+
+  if (!result.ok) notifyError(result);
+  else if (typeof report === "string") notify("ok", report, undo);
+  else void reportOutcome(report, result.value, undo);
   return result.ok;
 }
 
-/** Shows an error in a notice. */
+/** Shows an error in a notice. A command that the user has cancelled is no error. */
 export function notifyError({ text, fault }: { text: string; fault: CommandFault }): void {
-  notify("bad", text, undefined, fault.code);
+  if (fault.code !== "cancelled") notify("bad", text, undefined, fault.code);
 }
 
 /** Applies the remedy of a problem: opens its page, or sends its command. */
 export async function applyRemedy(label: string, action: RemedyAction): Promise<void> {
   // eslint-disable-next-line no-restricted-syntax -- Nothing is awaited before the navigation.
   if (action.command === "open") go(parseRoute(action.arguments.place));
-  else await runCommand(`${label}: requested`, action.command, action.arguments);
+  else if (action.command === "schedule.run") await runSchedule(action.arguments.name);
+  else await runCommand(operationOf(action) ?? `${label}: done`, action.command, action.arguments);
 }
 
+function operationOf(action: RemedyAction): Operation | undefined {
+  if (action.command === "agent.restart") return restarting(action.arguments.name);
+  if (action.command === "agent.move") return moving(action.arguments.name, action.arguments.to);
+
+  const isStart =
+    action.command === "agent.resume" ||
+    action.command === "data.accept_loss" ||
+    action.command === "data.send";
+  return isStart ? starting(action.arguments.name) : undefined;
+}
+
+export const runSchedule = (name: string) => runCommand(runningNow(name), "schedule.run", { name });
+
 export const stopAgent = (name: string): Promise<boolean> =>
-  runCommand(`Stopping ${name}…`, "agent.stop", { name }, () => resumeAgent(name));
+  runCommand(stopping(name), "agent.stop", { name }, () => resumeAgent(name));
 export const resumeAgent = (name: string): Promise<boolean> =>
-  runCommand(`Starting ${name}…`, "agent.resume", { name }, () => stopAgent(name));
+  runCommand(starting(name), "agent.resume", { name }, () => stopAgent(name));
 export const restartAgent = (name: string) =>
-  runCommand(`Restarting ${name}…`, "agent.restart", { name });
+  runCommand(restarting(name), "agent.restart", { name });
 
 /** Removes an agent; the undo starts it again from its specification, without its state. */
 export async function removeAgent(name: string): Promise<boolean> {
   const [specResult, pin] = [await readAgentSpec(name), pinOf(name)];
   const undoWith = (spec: AgentSpec) => () =>
-    runCommand(`Starting ${name}…`, "agent.start", { spec, ...(pin ? { pin } : {}) });
+    runCommand(starting(name), "agent.start", { spec, ...(pin ? { pin } : {}) });
+
+  abandon(name);
   return runCommand(
     `${name} removed`,
     "agent.remove",
@@ -125,28 +168,21 @@ export const moveWarningOf = (name: string): string =>
   moveWarning(cluster.agents.filter(({ id, replica_of }) => id === name || replica_of === name));
 
 export function moveAgent(name: string, to: string | null): Promise<boolean> {
-  const targetName = to === null ? "any suitable computer" : cluster.nodeName(to);
   const pin = pinOf(name);
   const undo = pin === undefined ? undefined : () => moveAgent(name, pin);
-  const text = [`${name} can run on ${targetName}`, moveWarningOf(name)].filter(Boolean).join(". ");
-  return runCommand(text, "agent.move", { name, to }, undo);
-}
+  if (to === null) {
+    abandon(name);
+    return runCommand(`${name} can run on any suitable computer`, "agent.move", { name, to }, undo);
+  }
 
-/** Metrics that show the health of an agent. */
-const AGENT_METRICS = [
-  "agent_requests",
-  "agent_messages",
-  "agent_mailbox",
-  "agent_errors",
-  "agent_latency_p95",
-  "agent_cpu",
-  "agent_memory",
-] as const;
+  const move = moving(name, to);
+  const progress = [moveWarningOf(name), move.progress].filter(Boolean).join(" ");
+  return runCommand({ ...move, progress }, "agent.move", { name, to }, undo);
+}
 
 export const readAgentSpec = (name: string) => tryCommand("agent.spec", { name });
 export const readAgentSeries = (agent: string, metrics: readonly Metric[], spanS: number) =>
   tryCommand("metrics.get", { subject: { agent }, metrics: [...metrics], span_s: spanS });
-export const readAgentMetrics = (agent: string) => readAgentSeries(agent, AGENT_METRICS, 3_600);
 export const readAgentMethods = (name: string) => tryCommand("agent.methods", { name });
 export const readAgentServices = (name: string) => tryCommand("agent.services", { name });
 export const readAgentTools = (name: string) => tryCommand("agent.tools", { name });

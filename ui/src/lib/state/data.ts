@@ -5,6 +5,7 @@ import { pluralize } from "$lib/format/number";
 
 import { tryCommand, runCommand, type Result } from "./commands";
 import { notify } from "./notices.svelte";
+import { changing, starting } from "./outcome";
 import { repeat } from "./repeat";
 
 /** Polling interval. Each poll asks every member, and snapshots are ten seconds apart. */
@@ -28,9 +29,9 @@ export const readChanges = (name: string, from: string, to: string) =>
 /** Restores a snapshot, or one path of it. `timeText` is the snapshot's time for the notice. */
 export function restore(name: string, snapshot: string, timeText: string, path?: string) {
   const target = path ?? name;
-  notify("ok", `Restoring ${target}…`);
+  const change = changing(name, `Restoring ${target}`, `${target} restored as of ${timeText}`);
   const args = { name, snapshot, ...(path === undefined ? {} : { path }) };
-  return runCommand(`${target} restored as of ${timeText}`, "data.restore", args);
+  return runCommand(change, "data.restore", args);
 }
 
 export const discard = (name: string, id: string) =>
@@ -38,10 +39,14 @@ export const discard = (name: string, id: string) =>
 
 export const readEdits = (name: string) => tryCommand("data.edits", { name });
 export const sendEdits = (name: string) =>
-  runCommand(`${name} continues with the edited files`, "data.send", { name });
+  runCommand(
+    changing(name, "Sending the edited files", `Sent the edited files to ${name}`),
+    "data.send",
+    { name },
+  );
 
 export const acceptLoss = (name: string) =>
-  runCommand(`Starting ${name}…`, "data.accept_loss", { name });
+  runCommand(starting(name), "data.accept_loss", { name });
 
 /**
  * Shows a notice and returns null on success. Returns the error message for the dialog otherwise.

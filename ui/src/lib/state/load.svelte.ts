@@ -11,9 +11,9 @@ import { repeat } from "./repeat";
 
 export type { ComputerLoad };
 
-/** Shortest polling interval, equal to one step of the 15-minute chart. */
+/** Shortest polling interval: half a step of the 15-minute chart. */
 const MIN_POLL_MS = 5_000;
-/** Longest polling interval. Computers store their metrics by the minute. */
+/** Longest polling interval. */
 const MAX_POLL_MS = 60_000;
 /** Number of polls within the length of a period, about one for each step. */
 const POLLS_PER_PERIOD = 180;
@@ -33,12 +33,12 @@ export class StepLoad {
   /** Empty until loaded, and after an error. */
   computers = $state.raw<readonly ComputerLoad[]>([]);
 
-  /** Reads the step at `at` of one computer, or of all. Must be returned from an effect. */
-  read(at: number, stepS: number, node: string | null): () => void {
+  /** Reads `steps` from `at` on, of one computer, or of all. Must be returned from an effect. */
+  read(at: number, stepS: number, node: string | null, steps = 1): () => void {
     let isCurrent = true;
     const request: GetLoad = {
-      span_s: stepS,
-      until: Math.round(at + stepS * 1_000),
+      span_s: steps * stepS,
+      until: (Math.floor(at / (stepS * 1_000)) + steps) * stepS * 1_000,
       ...(node !== null && { node }),
     };
     void untrack(() => tryCommand("metrics.load", request)).then((result) => {

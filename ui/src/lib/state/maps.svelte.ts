@@ -3,7 +3,7 @@
 import type { MapView } from "$lib/ipc/bindings";
 import type { Args } from "$lib/ipc/protocol";
 
-import { type Result, runCommand, tryCommand } from "./commands";
+import { notifyError, type Result, runCommand, tryCommand } from "./commands";
 import { repeat } from "./repeat";
 
 export const POLL_MS = 1_000;
@@ -57,6 +57,14 @@ class Maps {
 
   async resume({ id, name }: MapView): Promise<void> {
     await runCommand(`${name} continues`, "map.resume", { map: id });
+    this.#show(await tryCommand("map.list", {}));
+  }
+
+  /** Runs an ended job again, and shows the new one. */
+  async runAgain({ id }: MapView): Promise<void> {
+    const result = await tryCommand("map.repeat", { map: id });
+    if (result.ok) this.selected = result.value.map;
+    else notifyError(result);
     this.#show(await tryCommand("map.list", {}));
   }
 

@@ -5,6 +5,7 @@ import { untrack } from "svelte";
 import type {
   Account,
   AccountView,
+  AllowanceView,
   AuctionKindView,
   AuctionView,
   CostView,
@@ -16,7 +17,6 @@ import { formatCredits, describeOfferOutcome } from "$lib/format/market";
 import { tryCommand, runCommand, type Result } from "./commands";
 import { expiring } from "./expiry";
 import { link } from "./link.svelte";
-import { freeAgentName } from "./names";
 import { notify } from "./notices.svelte";
 import { pollWhileVisible, repeat } from "./repeat";
 import { seal } from "./sealing";
@@ -30,6 +30,7 @@ class Market {
   /** Open auctions first; undefined until loaded. */
   auctions = $state.raw<readonly AuctionView[]>();
   accounts = $state.raw<readonly AccountView[]>([]);
+  allowances = $state.raw<readonly AllowanceView[]>([]);
   kinds = $state.raw<readonly AuctionKindView[]>([]);
   /** Selected auction. */
   selected = $state.raw<AuctionView>();
@@ -94,11 +95,14 @@ class Market {
   cancel = ({ auction }: AuctionView) =>
     runCommand("Auction cancelled", "auction.cancel", { auction });
 
-  /** Starts an agent on the node `pin`, for which the user can bid. */
-  startSampleBidder(pin: string): Promise<boolean> {
-    const name = freeAgentName("sample-bidder");
-    const spec = { name, runtime: { kind: "builtin", agent: "bidder" } } as const;
-    return runCommand(`Starting ${name}…`, "agent.start", { spec, pin });
+  /** Returns the credits that the first bid of an account brings, by beginning its allowance. */
+  firstPayment(account: Account): number {
+    const allowance = this.allowances.find((row) => row.account === account);
+    if (allowance?.next_in_ms !== null) return 0;
+
+    const own = this.accounts.find((row) => row.account === account);
+    const room = allowance.limit - (own ? own.balance + own.held : 0);
+    return Math.max(0, Math.min(allowance.amount, room));
   }
 
   /** Transfers credits of this node's user, or issues new credits. */
@@ -140,9 +144,10 @@ class Market {
       const kinds = await tryCommand("auction.kinds", {});
       if (kinds.ok) this.kinds = kinds.value;
     }
-    const [auctions, accounts] = await Promise.all([
+    const [auctions, accounts, allowances] = await Promise.all([
       tryCommand("auction.list", { stale }),
       tryCommand("ledger.accounts", { stale }),
+      tryCommand("allowance.list", { stale }),
     ]);
     if (auction !== null) {
       const details = await tryCommand("auction.get", { auction, stale });
@@ -156,6 +161,7 @@ class Market {
     this.#requestInFlight = false;
     if (auctions.ok) this.auctions = auctions.value;
     if (accounts.ok) this.accounts = accounts.value;
+    if (allowances.ok) this.allowances = allowances.value;
     this.fault = auctions.ok ? null : auctions.text;
   }
 }
@@ -163,6 +169,7 @@ class Market {
 export const market = expiring(new Market(), [
   "auctions",
   "accounts",
+  "allowances",
   "selected",
   "statement",
   "fault",

@@ -14,12 +14,16 @@ import { tryCommand, runCommand, type Result } from "./commands";
 import { expiring } from "./expiry";
 import { freeName } from "./names";
 import { notify } from "./notices.svelte";
+import { changing, reportOutcome } from "./outcome";
 import { repeat } from "./repeat";
 
 const POLL_MS = 2_000;
 /** Polling interval of the tools, which change only when a server starts. */
 const TOOLS_POLL_MS = 5_000;
 const PINNED = { placement: { strategy: "pinned" } } as const;
+
+const reportAddition = (name: string): void =>
+  void reportOutcome(changing(name, `Adding ${name}`, `${name} added`), null);
 
 class Models {
   catalog = $state.raw<ModelCatalog>();
@@ -54,9 +58,13 @@ class Models {
     const url = spec.runtime.kind === "endpoint" ? spec.runtime.url : undefined;
     let succeeded: boolean;
     if (url === undefined) {
-      succeeded = await runCommand(`${spec.name} is shared with all computers`, "agent.start", {
-        spec,
-      });
+      succeeded = await runCommand(
+        changing(spec.name, `Sharing ${spec.name}`, `${spec.name} is shared with all computers`),
+        "agent.start",
+        {
+          spec,
+        },
+      );
     } else {
       // Only a server that demands a key is offered by its address.
       const fault = await this.addHosted(spec.name, url, key);
@@ -79,7 +87,7 @@ class Models {
         ? apiSpec(name, url)
         : { name, runtime: { kind: "endpoint", port: localPort }, ports, ...PINNED };
     const result = await tryCommand("agent.start", { spec });
-    if (result.ok) notify("ok", `${name} added`);
+    if (result.ok) reportAddition(name);
     return result.ok ? null : result.text;
   }
 
@@ -92,7 +100,7 @@ class Models {
   ): Promise<string | null> {
     if (key !== "") return this.addHosted(name, url, key, { mcp });
     const result = await tryCommand("agent.start", { spec: { ...apiSpec(name, url), mcp } });
-    if (result.ok) notify("ok", `${name} added`);
+    if (result.ok) reportAddition(name);
     return result.ok ? null : result.text;
   }
 
@@ -120,7 +128,7 @@ class Models {
     const started = await tryCommand("agent.start", {
       spec: { ...apiSpec(name, url), ...fields, secrets: [secret] },
     });
-    if (started.ok) notify("ok", `${name} added`);
+    if (started.ok) reportAddition(name);
     // Without an answer, the agent may have started, and then needs its key.
     else if (started.fault.code !== "no_answer")
       await tryCommand("secret.remove", { name: secret });

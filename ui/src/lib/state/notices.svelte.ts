@@ -1,8 +1,15 @@
 // Short notices with the results of commands.
 
+export const NOTICE_LABELS = {
+  moving: "In progress",
+  ok: "Done",
+  warn: "Not finished",
+  bad: "Failed",
+} as const;
+
 export type Notice = {
   id: number;
-  tone: "ok" | "bad";
+  tone: keyof typeof NOTICE_LABELS;
   text: string;
   /** Reverts the action, if possible. */
   undo: (() => unknown) | undefined;
@@ -46,6 +53,15 @@ export function notify(
   const successMs = undo === undefined ? SUCCESS_DISPLAY_MS : UNDO_DISPLAY_MS;
   const leastMs = tone === "ok" ? successMs : ERROR_DISPLAY_MS;
   setTimeout(() => dismiss(id), Math.max(leastMs, text.length * READING_MS_PER_CHARACTER));
+}
+
+/** Shows an action as in progress, until the returned id is dismissed. */
+export function showProgress(action: string, undo?: () => unknown): number {
+  const id = nextId++;
+  const text = `${action}…`;
+  const notice: Notice = { id, tone: "moving", text, undo, code: undefined, at: Date.now() };
+  visibleNotices = [...visibleNotices.slice(-3), notice];
+  return id;
 }
 
 export function dismiss(id: number): void {

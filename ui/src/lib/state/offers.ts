@@ -67,7 +67,12 @@ export const OFFERS: readonly Offer[] = [
     commands: ["https.create", "https.remove", "https.add", "device.pair", "device.revoke"],
   },
   { group: "Cluster", page: "settings", query: { tab: "about" }, commands: ["token.replace"] },
-  { group: "Cluster", page: "settings", query: { tab: "notifications" }, commands: ["alert.test"] },
+  {
+    group: "Cluster",
+    page: "settings",
+    query: { tab: "notifications" },
+    commands: ["problem.test"],
+  },
   {
     group: "Sessions",
     page: "sessions",
@@ -78,13 +83,14 @@ export const OFFERS: readonly Offer[] = [
   {
     group: "Sessions",
     page: "sessions",
-    query: { view: "running" },
+    query: { q: "running" },
     commands: ["session.cancel"],
   },
   {
     group: "Agents",
     page: "agents",
     commands: [
+      "agent.availability",
       "agent.rollback",
       "agent.pull",
       "agent.check_images",
@@ -161,6 +167,7 @@ export const OFFERS: readonly Offer[] = [
       "auction.commit",
       "auction.close",
       "auction.cancel",
+      "reservation.release",
     ],
   },
   {
@@ -172,22 +179,25 @@ export const OFFERS: readonly Offer[] = [
   {
     group: "Auctions",
     page: "auctions",
-    query: { view: "calendar" },
-    commands: ["reservation.offer", "reservation.release", "reservation.cancel", "allowance.set"],
+    query: { do: "reserve" },
+    commands: ["reservation.create"],
   },
-  {
-    group: "Load",
-    page: "load",
-    query: { tab: "alerts" },
-    commands: ["alert.acknowledge", "alert.mute", "alert.unmute"],
-  },
+  { group: "Auctions", page: "auctions", query: { do: "allowances" }, commands: ["allowance.set"] },
+  { group: "Cluster", page: "home", commands: ["problem.dismiss", "problem.restore"] },
   { group: "Jobs", page: "jobs", query: { do: "run" }, commands: ["map.start"] },
   { group: "Jobs", page: "jobs", query: { do: "schedule" }, commands: ["schedule.add"] },
   { group: "Jobs", page: "jobs", query: { do: "workflow" }, commands: ["workflow.start_file"] },
   {
     group: "Jobs",
     page: "jobs",
-    commands: ["map.cancel", "map.resume", "schedule.run", "schedule.remove", "workflow.cancel"],
+    commands: [
+      "map.cancel",
+      "map.resume",
+      "map.repeat",
+      "schedule.run",
+      "schedule.remove",
+      "workflow.cancel",
+    ],
   },
   {
     group: "Jobs",

@@ -9,6 +9,7 @@ import { cluster } from "./cluster.svelte";
 import { type Result, tryCommand } from "./commands";
 import { link } from "./link.svelte";
 import { repeat } from "./repeat";
+import { reservations } from "./reservations.svelte";
 
 /** Polling intervals. They differ, so that the responses seldom arrive in the same frame. */
 const POLL_MS = {
@@ -48,6 +49,7 @@ class Overview {
     if (!this.#isLive || this.#clusterId === undefined) return undefined;
     const stops = untrack(() => [
       maps.start("underWay"),
+      reservations.start(),
       repeat(
         POLL_MS.sessions,
         () => tryCommand("session.list", {}),

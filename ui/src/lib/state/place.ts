@@ -4,6 +4,7 @@
 import { untrack } from "svelte";
 
 import { formatRoute } from "./address";
+import { CANCELLED } from "./commands";
 import { notify } from "./notices.svelte";
 import { route } from "./route.svelte";
 
@@ -55,7 +56,7 @@ export class Place {
 
     if (this.isDialogOpen()) {
       if (!hasFailed) close();
-    } else if (hasFailed) {
+    } else if (hasFailed && error !== CANCELLED) {
       notify("bad", error);
     }
   }

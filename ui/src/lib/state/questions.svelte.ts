@@ -24,6 +24,11 @@ class Questions {
     await Promise.all(newSummaries.map((summary) => this.#readOne(summary)));
   }
 
+  /** Loads questions again, because a deadline moves while the cluster cannot take answers. */
+  async refresh(summaries: readonly OpenQuestionView[]): Promise<void> {
+    await Promise.all(summaries.map((summary) => this.#readOne(summary)));
+  }
+
   async #readOne(summary: OpenQuestionView): Promise<void> {
     const key = keyOf(summary);
     const result = await tryCommand("person.questions", { question: summary.id });

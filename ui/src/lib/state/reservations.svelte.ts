@@ -1,45 +1,39 @@
-// Reservations and allowances, polled while the calendar shows them.
+// Reservations and allowances.
 
-import type { Account, AllowanceView, ReservationView } from "$lib/ipc/bindings";
+import type { Account, ReservationView, Reserved } from "$lib/ipc/bindings";
 import type { Args } from "$lib/ipc/protocol";
 
-import { runCommand, tryCommand } from "./commands";
+import { type Result, runCommand, tryCommand } from "./commands";
 import { expiring } from "./expiry";
 import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
 
-const POLL_MS = 1_000;
+/** Polling interval. Reservations change seldom, and own changes are read at once. */
+const POLL_MS = 2_300;
 
 class Reservations {
-  /** Reservations by their start; undefined until loaded. */
+  /** Reservations by their start; undefined while they cannot be read. */
   rows = $state.raw<readonly ReservationView[]>();
-  allowances = $state.raw<readonly AllowanceView[]>([]);
-  /** Error of the last poll. */
-  fault = $state<string | null>(null);
 
-  /** Starts polling. Returns a function that stops it. */
+  /** Present and future reservations. */
+  current = $derived(
+    this.rows?.filter(({ phase }) => phase === "active" || phase === "booked") ?? [],
+  );
+
+  /** Polls the reservations. Returns a function that stops polling. */
   start(): () => void {
     return repeat(
       POLL_MS,
-      () =>
-        Promise.all([
-          tryCommand("reservation.list", { stale: true }),
-          tryCommand("allowance.list", { stale: true }),
-        ]),
-      ([rows, allowances]) => {
-        if (rows.ok) this.rows = rows.value;
-        if (allowances.ok) this.allowances = allowances.value;
-        this.fault = rows.ok ? null : rows.text;
-      },
+      () => tryCommand("reservation.list", { stale: true }),
+      (rows) => (this.rows = rows.ok ? rows.value : undefined),
     );
   }
 
-  /** Opens the auctions of time slots. Returns the error message, or null on success. */
-  async offerSlots(offer: Args<"reservation.offer">): Promise<string | null> {
-    const result = await tryCommand("reservation.offer", offer);
-    if (!result.ok) return result.text;
-    notify("ok", "Time offered");
-    return null;
+  async reserve(request: Args<"reservation.create">): Promise<Result<Reserved>> {
+    const result = await tryCommand("reservation.create", request);
+    if (result.ok && result.value.auctions.length === 0) notify("ok", "Reserved");
+    await this.#read();
+    return result;
   }
 
   /** Returns the names of the models that can be reserved. */
@@ -50,10 +44,11 @@ class Reservations {
     return names.filter((name, index) => names.indexOf(name) === index);
   }
 
-  giveUp = (reservation: number) =>
-    runCommand("Reservation given up", "reservation.release", { reservation });
-  cancel = (reservation: number) =>
-    runCommand("Reservation cancelled", "reservation.cancel", { reservation });
+  async giveUp(reservation: number): Promise<boolean> {
+    const isDone = await runCommand("Reservation given up", "reservation.release", { reservation });
+    await this.#read();
+    return isDone;
+  }
 
   /** Sets the allowance of each account in turn, up to the first failure; 0 credits end it. */
   async allow(accounts: readonly Account[], amount: number, interval_ms: number): Promise<boolean> {
@@ -63,6 +58,11 @@ class Reservations {
     }
     return true;
   }
+
+  async #read(): Promise<void> {
+    const rows = await tryCommand("reservation.list", { stale: true });
+    if (rows.ok) this.rows = rows.value;
+  }
 }
 
-export const reservations = expiring(new Reservations(), ["rows", "allowances", "fault"]);
+export const reservations = expiring(new Reservations(), ["rows"]);

@@ -4,7 +4,7 @@ import { describeCron } from "$lib/format/schedule";
 import type { ScheduleView } from "$lib/ipc/bindings";
 import type { Args } from "$lib/ipc/protocol";
 
-import { tryCommand, runCommand } from "./commands";
+import { tryCommand, runCommand, runSchedule } from "./commands";
 import { expiring } from "./expiry";
 import { notify } from "./notices.svelte";
 import { repeat } from "./repeat";
@@ -48,7 +48,7 @@ class Schedules {
   }
 
   async run(name: string): Promise<void> {
-    await runCommand(`${name} started`, "schedule.run", { name });
+    await runSchedule(name);
     await this.#read();
   }
 

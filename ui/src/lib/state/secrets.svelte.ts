@@ -47,7 +47,8 @@ class Secrets {
   }
 
   async revert(name: string): Promise<void> {
-    if (await runCommand(`${name} reverted`, "secret.revert", { name })) await this.#reload();
+    const text = `${name} reverted. Agents get the value when you restart them.`;
+    if (await runCommand(text, "secret.revert", { name })) await this.#reload();
   }
 
   async remove(name: string): Promise<void> {

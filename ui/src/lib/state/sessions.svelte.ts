@@ -2,6 +2,7 @@
 
 import { untrack } from "svelte";
 
+import { participantName } from "$lib/format/conversation";
 import type {
   ParticipantRecordView,
   ProtocolView,
@@ -13,7 +14,6 @@ import type { Args } from "$lib/ipc/protocol";
 import { notifyError, tryCommand, runCommand, type Result } from "./commands";
 import { expiring } from "./expiry";
 import { link } from "./link.svelte";
-import { freeAgentName } from "./names";
 import { notify } from "./notices.svelte";
 import { pollWhileVisible, repeat } from "./repeat";
 
@@ -21,9 +21,8 @@ import { pollWhileVisible, repeat } from "./repeat";
 const POLL_MS = 500;
 /** Polling interval of the participants' records, which change only when a session ends. */
 const RECORDS_POLL_MS = 5_000;
-
-/** Names of the sample agents; an odd number leaves no vote tied. */
-const SAMPLE_NAMES = ["ada", "ben", "cleo"];
+/** Polling interval of the advice in a question; a model takes seconds to answer. */
+const ADVICE_POLL_MS = 2_000;
 
 class Sessions {
   /** Running sessions first; undefined until loaded. */
@@ -64,6 +63,17 @@ class Sessions {
     );
   }
 
+  /** Polls one session, apart from the selection. Returns a function that stops polling. */
+  follow(session: number, onview: (view: SessionView) => void): () => void {
+    return repeat(
+      ADVICE_POLL_MS,
+      () => tryCommand("session.get", { session }),
+      (view) => {
+        if (view.ok) onview(view.value);
+      },
+    );
+  }
+
   /** Starts a session, and returns its number. */
   async begin(plan: Args<"session.start">): Promise<Result<{ session: number }>> {
     const result = await tryCommand("session.start", plan);
@@ -87,26 +97,16 @@ class Sessions {
     return undefined;
   }
 
-  /** Starts sample agents that take part in sessions, and returns the names of those started. */
-  async startSamples(): Promise<string[]> {
-    const names: string[] = [];
-    for (const name of SAMPLE_NAMES.map((name) => freeAgentName(`sample-${name}`))) {
-      const spec = { name, runtime: { kind: "builtin", agent: "delegate" } } as const;
-      const result = await tryCommand("agent.start", { spec });
-      if (!result.ok) {
-        notifyError(result);
-        break;
-      }
-      names.push(name);
-    }
-    return names;
-  }
-
   cancel = (session: number) => runCommand("Session cancelled", "session.cancel", { session });
 
   /** Rates the answer of a participant, in percent. */
   assess = (session: number, agent: string, accuracy: number, efficiency: number) =>
-    runCommand(`${agent} rated`, "session.assess", { session, agent, accuracy, efficiency });
+    runCommand(`${participantName(agent)} rated`, "session.assess", {
+      session,
+      agent,
+      accuracy,
+      efficiency,
+    });
 
   /** Loads the list and the selected session. */
   async read(session: number | null): Promise<void> {

@@ -53,7 +53,7 @@ class Settings {
 
   /** Sends a test to every address for notifications. */
   testTargets() {
-    return tryCommand("alert.test", {});
+    return tryCommand("problem.test", {});
   }
 
   /** Unsets all settings of the cluster. */

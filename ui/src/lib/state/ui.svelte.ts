@@ -1,6 +1,6 @@
 // The open sheet. At most one is open.
 
-import type { AgentSpec, Builtin } from "$lib/ipc/bindings";
+import type { AgentSpec } from "$lib/ipc/bindings";
 
 import type { Dropped } from "./files.svelte";
 import type { ImportFile } from "./import";
@@ -9,7 +9,7 @@ export type Sheet = "palette" | "keys" | "create" | "notices" | null;
 /** Templates of a first agent. */
 export type FirstTemplate = "web" | "program";
 /** Kinds of the form for a new agent. */
-export type NewTemplate = FirstTemplate | "container" | "mcp" | "python" | Builtin;
+export type NewTemplate = FirstTemplate | "container" | "mcp";
 /**
  * Existing agent that prefills the sheet `create`. With `edits`, the sheet edits that agent;
  * otherwise it starts a similar agent.

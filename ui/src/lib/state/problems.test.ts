@@ -4,18 +4,18 @@ import { expect, test } from "vitest";
 import { useBackend } from "$lib/ipc/client";
 import { FakeBackend } from "$lib/ipc/fake";
 
-import { alerts } from "./alerts.svelte";
+import { limits } from "./problems.svelte";
 
-test("adding an alert rule keeps the existing rules, and sends the expected settings version", async () => {
+test("adding a rule keeps the existing rules, and sends the expected settings version", async () => {
   const fake = new FakeBackend();
   fake.answer = (name) => {
-    if (name === "alert.rules") return [{ definition: null }, { definition: "late: of another" }];
+    if (name === "problem.rules") return [{ definition: null }, { definition: "late: of another" }];
     if (name === "setting.list") return { version: 7 };
     return name === "setting.history" ? [] : { outcome: "committed", version: 8 };
   };
   useBackend(fake);
 
-  await alerts.change((rules) => [...rules, "hot: of mine"]);
+  await limits.change((rules) => [...rules, "hot: of mine"]);
 
   const value = "late: of another; hot: of mine";
   expect(fake.calls).toContainEqual({

@@ -4,7 +4,7 @@
   import NumberField from "$design/NumberField.svelte";
   import SelectField from "$design/SelectField.svelte";
   import type { AlertRuleRow, MetricRow } from "$lib/ipc/bindings";
-  import { readMetricList, type RulesEdit } from "$lib/state/alerts.svelte";
+  import { readMetricList, type RulesEdit } from "$lib/state/problems.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
   import type { Result } from "$lib/state/commands";
   import { Place } from "$lib/state/place";
@@ -99,8 +99,8 @@
   </ul>
 {:else}
   <p class="quiet none">
-    Get an alert when a value passes a limit, such as the memory of an agent or the temperature of a
-    computer.
+    See a problem when a value passes a limit, such as the memory of an agent or the temperature of
+    a computer.
   </p>
 {/if}
 <details ontoggle={loadMetrics}>

@@ -1,0 +1,94 @@
+// Tests the uptime of agents, and their list with 25 agents, on real nodes.
+
+import { test } from "node:test";
+
+import { expect } from "../support/expect.mjs";
+import { expectAccessible, go, setUpPanel } from "../support/harness.mjs";
+
+const { real } = setUpPanel();
+
+const SERVER = [
+  "sh",
+  "-c",
+  "exec python3 -m http.server $PORT --bind 127.0.0.1",
+];
+
+async function readUptime(node, name) {
+  return (await node.call("agent.availability", { name })).agents[0];
+}
+
+async function waitUntilRecorded(node, name) {
+  await expect
+    .poll(async () => (await readUptime(node, name)).day.up_ms)
+    .toBeGreaterThan(2_000);
+}
+
+test("outage is explained while its computer is off, and a failing agent leads 25 others", async () => {
+  await real({ nodes: 2 }, async ({ page, node, other }) => {
+    for (let number = 1; number <= 24; number += 1)
+      await node.covey("start", `echo-${number}`, "--builtin", "echo");
+    await node.covey(
+      "start",
+      "home-assistant",
+      "--on",
+      other.name,
+      "--port",
+      "0",
+      "--",
+      ...SERVER,
+    );
+    await node.covey("start", "zebra", "--wait", "0s", "--", "false");
+    await waitUntilRecorded(node, "home-assistant");
+
+    await other.kill();
+    await go(page, "#/agents/home-assistant");
+    const outages = page.getByRole("list", { name: "Outages" });
+    await expect(outages).toContainText(`${other.name} went offline`);
+    await expect(outages).toContainText(`Covey moved it to ${node.name}`);
+    await expectAccessible(page, "uptime");
+
+    await page.keyboard.press("Control+k");
+    await page.keyboard.type("uptime");
+    await page.getByRole("option", { name: /Show uptime/ }).click();
+    await page.mouse.move(0, 0);
+    await expect(page.locator('[aria-rowindex="2"]')).toContainText("zebra");
+    await expect.poll(() => node.covey("ps")).toMatch(/^NAME.*\nzebra/);
+
+    await go(page, "#/agents?q=home");
+    const address = page.getByRole("link", { name: /^home-assistant\./ });
+    await expect
+      .poll(() =>
+        address.evaluate((link) => link.scrollWidth - link.clientWidth),
+      )
+      .toBe(0);
+
+    await go(page, "#/activity");
+    await page.locator(".chart").getByText("echo-24").first().waitFor();
+  });
+});
+
+test("time without the only computer is unknown, and a reused name has no past", async () => {
+  await real({}, async ({ page, node }) => {
+    await page.goto("about:blank");
+    const start = () =>
+      node.covey("start", "shop", "--port", "0", "--", ...SERVER);
+    const readCauses = async () =>
+      (await readUptime(node, "shop")).outages.map(({ cause }) => cause);
+    await start();
+    await waitUntilRecorded(node, "shop");
+    await node.covey("restart", "shop");
+    await expect.poll(readCauses).toEqual(["Restart"]);
+
+    await node.covey("node", "stop");
+    await node.kill();
+    await node.start();
+    await expect
+      .poll(async () => (await readUptime(node, "shop")).day.unknown_ms)
+      .toBeGreaterThan(0);
+    await expect.poll(readCauses).toEqual(["Restart"]);
+
+    await node.covey("rm", "shop");
+    await start();
+    await expect.poll(readCauses).toEqual([]);
+  });
+});

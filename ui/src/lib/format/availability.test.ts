@@ -1,0 +1,17 @@
+import { expect, test } from "vitest";
+
+import { describeTotals, formatUptime } from "./availability";
+
+const NONE = { up_ms: 0, down_ms: 0, stopped_ms: 0, unknown_ms: 0 };
+
+test("only a range without an outage has 100 %", () => {
+  expect(formatUptime({ ...NONE, up_ms: 2_592_000_000, down_ms: 1 })).toBe("99.99 %");
+  expect(formatUptime({ ...NONE, up_ms: 5, stopped_ms: 5 })).toBe("100 %");
+});
+
+test("unknown time has no percentage, and is named", () => {
+  const totals = { ...NONE, unknown_ms: 6_900_000 };
+
+  expect(formatUptime(totals)).toBe("–");
+  expect(describeTotals(totals)).toEqual(["1 h 55 min unknown"]);
+});

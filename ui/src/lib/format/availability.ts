@@ -1,0 +1,60 @@
+// Formatting of the availability of agents, and of their outages.
+
+import type { AvailabilityTotals, Outage, OutageData } from "$lib/ipc/bindings";
+
+import { coarseSpan, formatTime, span } from "./time";
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+
+/** States in the order in which a cell of the strip stacks them, from the top. */
+export const STATES = ["down", "unknown", "stopped", "up"] as const;
+
+/** Returns the share of the time up among the time up or down; undefined without such time. */
+export function uptimeShare({ up_ms, down_ms }: AvailabilityTotals): number | undefined {
+  return up_ms + down_ms === 0 ? undefined : up_ms / (up_ms + down_ms);
+}
+
+/** Formats the uptime. It is rounded down, so that 100 % means no outage. */
+export function formatUptime({ up_ms, down_ms }: AvailabilityTotals): string {
+  if (down_ms === 0) return up_ms === 0 ? "–" : "100 %";
+  if (up_ms === 0) return "0 %";
+  return `${(Math.floor((up_ms * 10_000) / (up_ms + down_ms)) / 100).toFixed(2)} %`;
+}
+
+/** Formats a duration, with two units from an hour on: `1 h 55 min`. */
+export function formatLength(ms: number): string {
+  if (ms < 1_000) return "< 1 s";
+  if (ms < HOUR_MS) return span(ms);
+
+  const [unit, nextUnit] = ms < DAY_MS ? [HOUR_MS, 60_000] : [DAY_MS, HOUR_MS];
+  return ms % unit < nextUnit ? coarseSpan(ms) : `${coarseSpan(ms)} ${coarseSpan(ms % unit)}`;
+}
+
+/** Returns the time in each state that occurred, such as `6 d up` and `41 s down`. */
+export function describeTotals(totals: AvailabilityTotals): string[] {
+  const parts = (["up", "down", "stopped", "unknown"] as const)
+    .filter((state) => totals[`${state}_ms`] > 0)
+    .map((state) => `${formatLength(totals[`${state}_ms`])} ${state}`);
+  return parts.length === 0 ? ["no records"] : parts;
+}
+
+export function outageLength({ from, to, is_ongoing, is_partial }: Outage): string {
+  if (is_partial && to - from < 1_000) return "Unknown length";
+  return `${is_partial ? "At least " : ""}${formatLength(to - from)}${is_ongoing ? " so far" : ""}`;
+}
+
+export function describeData(data: OutageData, now: number): string {
+  switch (data.kind) {
+    case "complete":
+      return "It continued with its latest files.";
+    case "missing":
+      return `Any changes after ${formatTime(data.after, now)} are missing.`;
+    case "kept_aside":
+      return `Changes after ${formatTime(data.after, now)} were kept aside.`;
+    case "undone":
+      return "Its files went back to before the update.";
+    case "state_lost":
+      return "It started without its saved state.";
+  }
+}
