@@ -19,7 +19,7 @@
   import { awayQuestion } from "$lib/state/away.svelte";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { followDeviceRoles } from "$lib/state/device.svelte";
+  import { followDeviceRole } from "$lib/state/deviceRole.svelte";
   import { isPlain, KeyReader, formatKeyPress } from "$lib/state/keys";
   import { forcePrompt } from "$lib/state/force.svelte";
   import { link, retryLink } from "$lib/state/link.svelte";
@@ -123,7 +123,7 @@
     if (binding !== "more") perform(binding.id);
   }
 
-  $effect(followDeviceRoles);
+  $effect(followDeviceRole);
 </script>
 
 <svelte:window {onkeydown} />

@@ -193,12 +193,12 @@ test("questions to people stay on Home until they are answered", async () => {
 });
 
 test("result of each protocol follows from the responses, in all windows", async () => {
-  await real(THREE_ADMINS, async ({ openAllWindows }) => {
+  await real(THREE_ADMINS, async ({ node, openAllWindows }) => {
     const windows = await openAllWindows();
     await startDelegates(windows);
 
     await runVote(windows);
-    await runWeightedVote(windows);
+    await runWeightedVote(windows, node);
     await runContractNet(windows);
     await runAllocation(windows);
   });
@@ -246,7 +246,7 @@ async function runVote(windows) {
 }
 
 /** Support is weighted by each agent's record. */
-async function runWeightedVote(windows) {
+async function runWeightedVote(windows, node) {
   const [, kitchen] = windows;
   const { summary, tally, participants } = await runSession(
     windows,
@@ -255,29 +255,37 @@ async function runWeightedVote(windows) {
     "weighted",
     { choices: { "End early": "no" } },
   );
+  const sessions = await node.call("session.list");
+  const { id } = sessions.find(({ protocol }) => protocol === "weighted");
+  const { end } = await node.call("session.get", { session: id });
+  const { decision, weights_permille: weights } = JSON.parse(end.result);
+  const totalWeight = sum(Object.values(weights));
+
   const responses = parseNumbers(
     participants,
     /(\d+) % in favour(?:, (\d+) % sure)?.*Counts for ([\d.]+) %/s,
-  ).map(({ numbers: [approval, confidence, weight] }) => [
-    approval,
-    // A response without a confidence counts in full.
-    Number.isNaN(confidence) ? 100 : confidence,
-    weight,
-  ]);
+  );
   assert.equal(responses.length, AGENTS.length);
-  const totalWeight = sum(responses.map(([, , weight]) => weight));
-  const support = sum(
-    responses.map(
-      ([approval, confidence, weight]) => approval * confidence * weight,
-    ),
+  let support = 0;
+  for (const { agent, numbers } of responses) {
+    const [approval, confidence, share] = numbers;
+    const weight = weights[agent];
+    assert.equal(
+      Math.round(share * 10),
+      Math.floor((weight * 1_000) / totalWeight),
+      agent,
+    );
+    // A response without a confidence counts in full.
+    support +=
+      approval * (Number.isNaN(confidence) ? 100 : confidence) * weight;
+  }
+
+  const permille = Math.floor(support / (totalWeight * 10));
+  const shownPermille = Math.round(
+    Number(/support ([\d.]+) %/.exec(summary)[1]) * 10,
   );
-  const permille = support / totalWeight / 10;
-  const shownPermille = Number(/support ([\d.]+) %/.exec(summary)[1]) * 10;
-  // Each share is rounded down to a thousandth.
-  assert.ok(
-    Math.abs(shownPermille - permille) <= AGENTS.length,
-    `${shownPermille}, not ${permille}`,
-  );
+  assert.equal(shownPermille, permille);
+  assert.equal(decision, permille >= 700 ? "strong approve" : "approve");
   assert.match(summary, /^Approved/);
   assert.deepEqual(tally, [`${Math.round(shownPermille / 10)} %`, "100 %"]);
 }

@@ -26,6 +26,11 @@ try {
     .waitFor({ state: "attached" });
   await expect(page).not.toHaveURL(/pair=/);
   const key = await page.evaluate(() => localStorage.getItem("covey.device"));
+  const device = await page.evaluate(async (key) => {
+    const headers = { authorization: `Bearer ${key}` };
+    return (await fetch("/api/device", { headers })).json();
+  }, key);
+  assert.deepEqual(device, { role: "responder" });
   console.log("paired");
 
   const question = page.getByRole("region", { name: "Water the plants?" });

@@ -26,7 +26,7 @@
   import { targetName } from "$lib/format/reservation";
   import { adminReason, operatorReason, workerReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { deviceReason } from "$lib/state/device.svelte";
+  import { deviceReason } from "$lib/state/deviceRole.svelte";
   import { market } from "$lib/state/market.svelte";
   import { Place } from "$lib/state/place";
   import { reservations } from "$lib/state/reservations.svelte";

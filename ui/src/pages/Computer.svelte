@@ -27,7 +27,7 @@
   import { now } from "$lib/state/clock.svelte";
   import { agentsOf, cluster } from "$lib/state/cluster.svelte";
   import { cordonNode, drainNode, stopNode, wakeNode } from "$lib/state/commands";
-  import { deviceReason } from "$lib/state/device.svelte";
+  import { deviceReason } from "$lib/state/deviceRole.svelte";
   import { followLinks, linksOf } from "$lib/state/links.svelte";
   import { reservations } from "$lib/state/reservations.svelte";
   import { inspect, pageHref, takeIntent } from "$lib/state/route.svelte";

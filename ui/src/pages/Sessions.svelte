@@ -26,7 +26,7 @@
   } from "$lib/format/session";
   import { operatorReason, workerReason } from "$lib/state/actions";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { deviceReason } from "$lib/state/device.svelte";
+  import { deviceReason } from "$lib/state/deviceRole.svelte";
   import { models } from "$lib/state/models.svelte";
   import { notify } from "$lib/state/notices.svelte";
   import { Place } from "$lib/state/place";

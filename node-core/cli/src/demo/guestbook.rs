@@ -18,7 +18,7 @@ use covey_host::HostConfig;
 use covey_os::task::TaskSet;
 use covey_types::agent::DataFolder;
 use http_body_util::BodyExt as _;
-use hyper::{Method, Request, StatusCode, header::HOST};
+use hyper::{HeaderMap, Method, Request, StatusCode, header::HOST};
 use percent_encoding::percent_decode_str;
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpListener;
@@ -30,6 +30,8 @@ use crate::{CliError, CliResult};
 pub(super) const NAME: &str = "guestbook";
 /// Maximum length of an entry in characters: a line or two.
 const MAX_ENTRY_LEN: usize = 140;
+/// Size of the file in bytes at which the book is full: over a thousand ordinary entries.
+const MAX_BOOK_LEN: u64 = 256 << 10;
 
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Book {
@@ -73,6 +75,9 @@ impl BookFile {
             let rule = format!("An entry has 1 to {MAX_ENTRY_LEN} characters.");
             return Err((StatusCode::BAD_REQUEST, rule));
         }
+        if fs::metadata(&self.path).is_ok_and(|file| file.len() >= MAX_BOOK_LEN) {
+            return Err((StatusCode::CONFLICT, "The guest book is full.".to_owned()));
+        }
 
         let entry = Entry { text: text.to_owned(), computer: self.computer.clone() };
         self.append(&format!("{}\n", serde_json::json!(entry))).map_err(|error| disk_error(&error))
@@ -81,6 +86,15 @@ impl BookFile {
     fn append(&self, text: &str) -> io::Result<()> {
         OpenOptions::new().create(true).append(true).open(&self.path)?.write_all(text.as_bytes())
     }
+}
+
+/// Refuses a post of a foreign web page, which can reach the port without passing the gateway.
+fn check_site(headers: &HeaderMap) -> HttpResult<()> {
+    let site = headers.get("sec-fetch-site").and_then(|value| value.to_str().ok());
+    if matches!(site, Some("cross-site" | "same-site")) {
+        return Err((StatusCode::FORBIDDEN, "Sign the guest book on its own page.".to_owned()));
+    }
+    Ok(())
 }
 
 fn disk_error(error: &io::Error) -> (StatusCode, String) {
@@ -100,11 +114,13 @@ pub(super) async fn serve() -> CliResult<()> {
     file.append("").map_err(cannot("create the guest book"))?;
 
     let show_page = |file: State<BookFile>| async move { file.read().map(|it| Html(page(&it))) };
-    let sign_page = |file: State<BookFile>, form: String| async move {
+    let sign_page = |file: State<BookFile>, headers: HeaderMap, form: String| async move {
+        check_site(&headers)?;
         file.sign(&form_text(&form)).map(|()| Redirect::to("/"))
     };
     let list = |file: State<BookFile>| async move { file.read().map(Json) };
-    let add = |file: State<BookFile>, text: String| async move {
+    let add = |file: State<BookFile>, headers: HeaderMap, text: String| async move {
+        check_site(&headers)?;
         file.sign(&text).and_then(|()| file.read()).map(Json)
     };
     let routes = Router::new()
@@ -165,6 +181,31 @@ async fn request(port: u16, method: Method, text: &str) -> CliResult<Book> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn post_of_a_foreign_page_is_refused() {
+        let is_accepted = |site: &str| {
+            let request = Request::builder().header("sec-fetch-site", site).body(()).unwrap();
+            check_site(request.headers()).is_ok()
+        };
+
+        assert_eq!(
+            ["same-origin", "same-site", "cross-site"].map(is_accepted),
+            [true, false, false]
+        );
+        check_site(&HeaderMap::new()).unwrap();
+    }
+
+    #[test]
+    fn full_book_takes_no_entry() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = BookFile { path: folder.path().join("entries"), computer: "attic".to_owned() };
+        fs::File::create(&file.path).unwrap().set_len(MAX_BOOK_LEN - 1).unwrap();
+
+        file.sign("last").unwrap();
+
+        assert_eq!(file.sign("one more").unwrap_err().0, StatusCode::CONFLICT);
+    }
 
     #[test]
     fn entry_of_a_form_is_shown_as_text_and_an_empty_or_long_one_is_refused() {

@@ -57,9 +57,11 @@ impl Recorder {
     pub const LIVE_SECONDS: u64 = 900;
     /// Length of a slice, the shortest span that is stored, in seconds.
     pub const SLICE_SECONDS: u64 = 10;
-    /// Longest pause between two samples over which counts are spread, in seconds. A longer pause
-    /// is a sleep or a step of the clock.
-    pub const MAX_PAUSE_SECONDS: u64 = 30;
+    /// Longest stall over which counts are spread, in seconds. Its slices must fit into memory.
+    pub const MAX_STALL_SECONDS: u64 = 600;
+    /// Longest pause beyond a stall over which counts are spread, in seconds. A longer pause is a
+    /// sleep or a step of the clock.
+    const MAX_PAUSE_SECONDS: u64 = 30;
     /// Seconds over which the latest rate of events is averaged, since most seconds have none.
     const RATE_SECONDS: u64 = 5;
     /// Seconds of response times in the latest value of a percentile.
@@ -74,8 +76,14 @@ impl Recorder {
     /// Records the measurements of a second, and returns the records of the completed slices.
     ///
     /// A second that is measured twice keeps its first values, and the counts of both samples. If
-    /// the clock was set back, the series restart.
-    pub fn record(&mut self, second: u64, samples: Vec<Sample>) -> Vec<MetricRecord> {
+    /// the clock was set back, the series restart. `elapsed_s` is the time since the previous samples
+    /// on the monotonic clock, which tells a stall from a step of the wall clock.
+    pub fn record(
+        &mut self,
+        second: u64,
+        elapsed_s: u64,
+        samples: Vec<Sample>,
+    ) -> Vec<MetricRecord> {
         let mut completed = Vec::new();
         if self.last.is_some_and(|last| second < last) {
             completed.extend(self.finish());
@@ -85,13 +93,14 @@ impl Recorder {
         }
 
         let previous = self.last.unwrap_or(second);
-        let is_continuous = second - previous <= Self::MAX_PAUSE_SECONDS;
+        let began = (second + 1).saturating_sub(elapsed_s.clamp(1, Self::MAX_STALL_SECONDS));
+        let is_continuous = began <= previous + Self::MAX_PAUSE_SECONDS;
         if !is_continuous {
             completed.extend(self.open_slice(|_| true));
         }
         self.last = Some(second);
 
-        let counted_from = if is_continuous { second.min(previous + 1) } else { second };
+        let counted_from = if is_continuous { second.min(previous + 1) } else { began };
         let slice = self.slice_of(second).start;
         for sample in samples {
             let series = self.series.entry(sample.source).or_default();
@@ -108,8 +117,8 @@ impl Recorder {
             }
         }
 
-        let mut earlier = self.slice_of(previous);
-        while is_continuous && earlier.end <= second {
+        let mut earlier = self.slice_of(if is_continuous { previous } else { began });
+        while earlier.end <= second {
             completed.push(self.summarise(earlier.clone(), |_| true));
             earlier = self.slice_of(earlier.end);
         }

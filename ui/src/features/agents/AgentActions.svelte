@@ -3,7 +3,7 @@
   import Button from "$design/Button.svelte";
   import Confirm from "$design/Confirm.svelte";
   import Danger from "$design/Danger.svelte";
-  import { isIdle, restartEffect, statusOf, stopEffect } from "$lib/format/agent";
+  import { canStop, isIdle, restartEffect, statusOf, stopEffect } from "$lib/format/agent";
   import { commandLineOf } from "$lib/format/shell";
   import { moveWarning } from "$lib/format/volumes";
   import type { AgentView, NodeView, PlacementStrategy } from "$lib/ipc/bindings";
@@ -57,6 +57,9 @@
   {/if}
 {/snippet}
 
+{#if agents.some(canStop)}
+  {@render actionButton("agent.stop", "Stop", stopEffect(what), actions.stop)}
+{/if}
 {#if idle}
   {#if agents.every((agent) => statusOf(agent) === "stopped")}
     <Button small look="primary" {reason} title="Continues with its state" onclick={actions.resume}
@@ -65,7 +68,6 @@
   {/if}
   <Button small {reason} title="Starts without its state" onclick={actions.restart}>Restart</Button>
 {:else}
-  {@render actionButton("agent.stop", "Stop", stopEffect(what), actions.stop)}
   {@render actionButton("agent.restart", "Restart", restartEffect(what), actions.restart)}
 {/if}
 <MoveButton

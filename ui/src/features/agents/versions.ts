@@ -18,7 +18,7 @@ export function describeVersion({ state }: SpecVersionView): VersionText {
     case "failed":
       return {
         mark: { tone: "bad", label: "Failed" },
-        note: `${state.instance}: ${state.reason}`,
+        note: `${state.instance}: ${state.reason.replaceAll("`", "")}`,
       };
     case "abandoned":
       return { mark: { tone: "idle", label: "Not completed" } };

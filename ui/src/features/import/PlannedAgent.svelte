@@ -47,7 +47,9 @@
     );
     if (outcome && isCancelled(outcome)) return { tone: "idle", label: "Cancelled" };
     if (outcome?.error) {
-      const detail = [outcome.error, view?.last_exit?.tail.at(-1)].filter(Boolean).join(" ");
+      const detail = [outcome.error.replaceAll("`", ""), view?.last_exit?.tail.at(-1)]
+        .filter(Boolean)
+        .join(" ");
       return { tone: "bad", label: "Failed", detail };
     }
     if (draft.outcomes && outcome === undefined)

@@ -174,6 +174,9 @@ export class ImportDraft {
     if (this.error !== undefined) this.before = undefined;
     const failure = this.outcomes?.find(({ error }) => error !== null);
     if (failure && !isCancelled(failure))
-      notify("bad", `Covey stopped at ${failure.name}. ${failure.error ?? ""}`);
+      notify(
+        "bad",
+        `Covey could not apply ${failure.name}. ${failure.error?.replaceAll("`", "") ?? ""}`,
+      );
   }
 }

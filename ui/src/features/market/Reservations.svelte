@@ -9,7 +9,7 @@
   import { workerReason } from "$lib/state/actions";
   import { now } from "$lib/state/clock.svelte";
   import { cluster } from "$lib/state/cluster.svelte";
-  import { deviceReason } from "$lib/state/device.svelte";
+  import { deviceReason } from "$lib/state/deviceRole.svelte";
   import { reservations } from "$lib/state/reservations.svelte";
   import { go } from "$lib/state/route.svelte";
 

@@ -28,7 +28,12 @@
   );
 </script>
 
-<section aria-labelledby={id} class={{ over: hasFailed }}>
+<!-- In a narrow window, the button that sends the request is far below this card. -->
+<section
+  aria-labelledby={id}
+  class={{ over: hasFailed }}
+  {@attach (element) => element.scrollIntoView({ block: "center" })}
+>
   <h2 {id}>Joining <strong>{ownRequest.cluster_name}</strong></h2>
   <StatusMark tone={hasFailed ? "bad" : "moving"} label={REQUEST_PHASES[ownRequest.phase.kind]} />
   {#if ownRequest.digits && !hasFailed}

@@ -109,7 +109,7 @@
     <PathField
       label="Save backups in"
       kind="folder"
-      hint="Best on another disk. Each run exports the settings and snapshots of all agents with data, but no secrets. The last two exports stay."
+      hint="Best on another disk. Each run exports the settings and snapshots of all agents with data, but no secrets and no compose text: keep your own copy of those. The last two exports stay."
       bind:value={draft.destination}
     />
     <ComputerField

@@ -32,6 +32,11 @@ export function isIdle(agent: Pick<AgentView, "health" | "phase" | "should_run">
   return ["stopped", "finished", "failed"].includes(statusOf(agent));
 }
 
+/** Returns `true` if a stop has an effect. Covey may keep restarting a failed agent. */
+export function canStop(agent: Pick<AgentView, "health" | "phase" | "should_run">): boolean {
+  return !isIdle(agent) || statusOf(agent) === "failed";
+}
+
 export const STATUSES = {
   running: { label: "Running", tone: "ok" },
   starting: { label: "Starting", tone: "moving" },

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
 
-import { takeDeviceAccess } from "./device";
+import { readDeviceRole, takeDeviceAccess } from "./device";
 
 const stored = new Map<string, string>();
 
@@ -38,6 +38,16 @@ test("key survives a node that is starting, and not its revocation", async () =>
   void takeDeviceAccess().check();
   await reloaded;
   expect(stored.size).toBe(0);
+});
+
+test("device learns its own role from the node", async () => {
+  stored.set("covey.device", "secret");
+
+  open("", () => new Response("", { status: 503 }));
+  expect(await readDeviceRole()).toBeNull();
+
+  open("", () => Response.json({ role: "responder" }));
+  expect(await readDeviceRole()).toBe("responder");
 });
 
 /** Imitates a page with the fragment `hash`, whose requests get the result of `respond`. */

@@ -1,6 +1,7 @@
 // Access of a paired device: its key stays in the browser, and TLS authenticates the node.
 
 import { isRecord } from "./backend";
+import type { DeviceRole } from "./bindings";
 import type { Responder } from "./proof";
 
 /** Name of the key in the storage of the browser. */
@@ -29,6 +30,19 @@ export function takeDeviceAccess(): DeviceAccess {
   // A code works once, so concurrent checks share one attempt.
   let attempt: Promise<Responder> | undefined;
   return { key: code, check: () => (attempt ??= pair(code).finally(() => (attempt = undefined))) };
+}
+
+/** Returns the role of this device, or null if it is not paired or the node is unreachable. */
+export async function readDeviceRole(): Promise<DeviceRole | null> {
+  const key = localStorage.getItem(STORAGE_KEY);
+  if (key === null) return null;
+
+  const response = await send("GET", "/api/device", key);
+  if (response?.ok !== true) return null;
+
+  const body: unknown = await response.json().catch(() => undefined);
+  const role = isRecord(body) ? body["role"] : undefined;
+  return role === "observer" || role === "responder" || role === "operator" ? role : null;
 }
 
 async function pair(code: string): Promise<Responder> {

@@ -273,7 +273,12 @@ function shareToken(currentToken: () => string, isLinked: () => boolean): void {
       location.reload();
     }
   };
-  if (currentToken() === "") channel.postMessage(null);
+  if (currentToken() !== "") return;
+  channel.postMessage(null);
+  // A pasted address that differs only by its token does not load the page again.
+  addEventListener("hashchange", () => {
+    if (takeToken() !== "") location.reload();
+  });
 }
 
 /** Removes the token from the address bar, so that it is neither copied nor kept in the history. */

@@ -1,29 +1,33 @@
-// Rights of this browser, if it is a paired device.
+// Switches of the desktop app on this device; a browser has none.
 
-import { isOnOtherDevice } from "$lib/ipc/device";
+import { type AppSwitch, insideDesktop, readSwitches, setSwitch } from "$lib/ipc/tauri";
 
-import { tryCommand } from "./commands";
-import { repeat } from "./repeat";
+export type { AppSwitch };
 
-/** Polling interval; the role of a device changes only when it is paired again. */
-const POLL_MS = 60_000;
+/** Storage key that records that the user answered the question about the start at login. */
+const ANSWERED_KEY = "covey.autostart";
 
-// A device does not know its own name, so it can only tell that no device is an operator.
-let mayBeOperator = $state(true);
+let switches = $state.raw<readonly AppSwitch[]>([]);
+let answered = $state(insideDesktop() && localStorage.getItem(ANSWERED_KEY) !== null);
 
-/** Polls the roles on a paired device. Returns a function that stops polling. */
-export function followDeviceRoles(): (() => void) | undefined {
-  if (!isOnOtherDevice()) return undefined;
+/** Returns the switch for the start at login, followed by the switches for notifications. */
+export const appSwitches = (): readonly AppSwitch[] => switches;
 
-  return repeat(
-    POLL_MS,
-    () => tryCommand("device.list", {}),
-    (devices) => {
-      if (devices.ok) mayBeOperator = devices.value.some(({ role }) => role === "operator");
-    },
-  );
+/** Returns `true` if the app does not start at login, and the user has not been asked. */
+export const shouldAskAutostart = (): boolean => !answered && switches[0]?.on === false;
+
+export async function loadSwitches(): Promise<void> {
+  if (insideDesktop()) switches = await readSwitches();
 }
 
-/** Returns the reason why this device may not do more than a responder, or null. */
-export const deviceReason = (): string | null =>
-  mayBeOperator ? null : "Requires a device that is paired as Operator.";
+export async function toggleSwitch({ caption, on }: AppSwitch): Promise<void> {
+  switches = await setSwitch(caption, !on);
+}
+
+/** Applies the answer about the start at login. The question is not asked again. */
+export async function answerAutostart(startsAtLogin: boolean): Promise<void> {
+  localStorage.setItem(ANSWERED_KEY, "yes");
+  const [autostart] = switches;
+  if (startsAtLogin && autostart) await toggleSwitch(autostart);
+  answered = true;
+}

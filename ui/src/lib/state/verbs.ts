@@ -1,6 +1,6 @@
 // Actions on one agent or one node, such as "Stop greeter".
 
-import { isIdle, pinSentence, restartEffect, stopEffect } from "$lib/format/agent";
+import { canStop, isIdle, pinSentence, restartEffect, stopEffect } from "$lib/format/agent";
 import { canWake, cordonEffect } from "$lib/format/node";
 import { pluralize } from "$lib/format/number";
 import type { CommandLineId } from "$lib/format/shell";
@@ -52,6 +52,11 @@ function idleReason(name: string): string | null {
   return agent !== undefined && isIdle(agent) ? `${name} is not running.` : null;
 }
 
+function stopReason(name: string): string | null {
+  const agent = cluster.agent(name);
+  return agent !== undefined && canStop(agent) ? null : idleReason(name);
+}
+
 function cordonAction(id: string, on: boolean): VerbAction {
   const name = cluster.nodeName(id);
   const cordoned = cluster.nodeById.get(id)?.scheduling?.cordoned ?? false;
@@ -72,7 +77,7 @@ export const VERBS: readonly Verb[] = [
     on: "agent",
     act: (name) => ({
       effect: stopEffect(name),
-      reason: operatorReason() ?? idleReason(name),
+      reason: operatorReason() ?? stopReason(name),
       run: () => void stopAgent(name),
     }),
   },

@@ -42,6 +42,19 @@ fn late_sample_makes_no_peak() {
 }
 
 #[test]
+fn stall_makes_no_peak_and_loses_no_count_also_beside_a_sleep() {
+    for second in [120, 5_000] {
+        let mut recorder = Recorder::new(1);
+        let mut slices = recorder.record(START, 1, vec![sample(Metric::Messages, 4.0)]);
+        slices.extend(recorder.record(START + second, 120, vec![sample(Metric::Messages, 480.0)]));
+        slices.extend(recorder.finish());
+
+        let expected = Point { min: 4.0, max: 4.0, sum: 484.0, seconds: 121, peak_after_s: 0 };
+        assert_eq!(merge(&slices).point(&NODE, Metric::Messages), Some(expected));
+    }
+}
+
+#[test]
 fn steps_of_the_clock_lose_no_count_and_no_response_time() {
     let seconds = [300, 300, 303, 301, 0, 1, 5_000, 5_001];
 
@@ -54,12 +67,12 @@ fn steps_of_the_clock_lose_no_count_and_no_response_time() {
 #[test]
 fn samples_older_than_15_minutes_are_dropped() {
     let mut recorder = Recorder::new(1);
-    recorder.record(START, vec![sample(Metric::Cpu, 1.0)]);
-    recorder.record(START + Recorder::LIVE_SECONDS, Vec::new());
+    recorder.record(START, 1, vec![sample(Metric::Cpu, 1.0)]);
+    recorder.record(START + Recorder::LIVE_SECONDS, 1, Vec::new());
     assert_eq!(recorder.sources().count(), 1);
     assert_eq!(recorder.latest(&NODE, Metric::Cpu), None);
 
-    recorder.record(START + Recorder::LIVE_SECONDS + Recorder::SLICE_SECONDS, Vec::new());
+    recorder.record(START + Recorder::LIVE_SECONDS + Recorder::SLICE_SECONDS, 1, Vec::new());
 
     assert_eq!(recorder.sources().count(), 0);
 }
@@ -81,7 +94,7 @@ fn record(metric: Metric, values: impl IntoIterator<Item = (u64, f32)>) -> Vec<M
     let mut recorder = Recorder::new(1);
     let mut slices = Vec::new();
     for (second, value) in values {
-        slices.extend(recorder.record(START + second, vec![sample(metric, value)]));
+        slices.extend(recorder.record(START + second, 1, vec![sample(metric, value)]));
     }
     slices.extend(recorder.finish());
     slices

@@ -28,7 +28,7 @@ use crate::{
 /// Returns the routes. The listener has checked that the host is a name of this node's panel.
 pub(super) fn router(control: Control) -> Router {
     let for_paired_devices = Router::new()
-        .route("/api/device", get(async || Json(())))
+        .route("/api/device", get(describe))
         .route("/api/command/{name}", post(command))
         .route("/api/subscribe", get(subscribe))
         .route_layer(middleware::from_fn_with_state(control.clone(), until_revoked));
@@ -100,6 +100,11 @@ async fn pair(State(control): State<Control>, headers: HeaderMap) -> ApiResult<J
     let code = guard::bearer(&headers).ok_or(ErrorCode::Unauthorized)?.to_owned();
     let key = finish_pairing(control, code).await?;
     Ok(Json(json!({ "key": key })))
+}
+
+/// Tells a device its role.
+async fn describe(Extension(key): Extension<DeviceKey>) -> Json<Value> {
+    Json(json!({ "role": key.scope }))
 }
 
 async fn command(

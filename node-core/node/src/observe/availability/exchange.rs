@@ -160,10 +160,12 @@ impl Availability {
             return;
         }
 
+        // Records of the future would hide outages. If this clock is behind, a later pull gets them.
+        let end = state.now() + Duration::from_millis(MIN_CLOCK_OFFSET_MS);
         let today = day_of(state.now());
         let kept_days = today.saturating_sub(KEPT_DAYS)..=today;
         for (key, track) in page.tracks.iter().filter(|(key, _)| kept_days.contains(&key.day)) {
-            state.history.merge(key.day, &key.name, track);
+            state.history.merge(key.day, &key.name, &track.until(end));
         }
     }
 

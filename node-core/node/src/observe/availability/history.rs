@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use covey_core::node::Observation;
+use covey_core::node::{Evidence, Observation, ServiceState};
 use covey_types::{Name, NodeId, Wall, wire};
 use serde::{Deserialize, Serialize};
 
@@ -85,6 +85,28 @@ impl Interval {
 }
 
 impl Track {
+    /// Returns the track with its intervals cut off at `end`.
+    pub(super) fn until(&self, end: Wall) -> Self {
+        let mut intervals = Vec::new();
+        for interval in &self.intervals {
+            append(&mut intervals, interval.clipped(interval.from, end));
+        }
+        Self { intervals, notes: self.notes.clone() }
+    }
+
+    fn demote_uptime(&mut self, from: Wall, to: Wall) {
+        for old in std::mem::take(&mut self.intervals) {
+            let mut inside = old.clipped(from, to);
+            if matches!(inside.observation.state, ServiceState::Up(_)) {
+                inside.observation.evidence = Evidence::Inferred;
+            }
+
+            append(&mut self.intervals, old.clipped(old.from, from));
+            append(&mut self.intervals, inside);
+            append(&mut self.intervals, old.clipped(to, old.to));
+        }
+    }
+
     /// Adds an interval wherever no greater observation exists. Returns `true` after a change.
     fn insert(&mut self, new: &Interval) -> bool {
         if new.length_ms() == 0 {
@@ -148,6 +170,22 @@ impl UptimeHistory {
         }
         for note in track.notes.iter().filter(|note| day_of(note.at) == day) {
             self.note(name, *note);
+        }
+    }
+
+    /// Gives the weakest evidence to the time up that a clock is about to repeat, so that outages
+    /// overrule it. Nothing is deleted, since the clock may have been right before it was set back.
+    pub(super) fn set_clock_back(&mut self, before: Wall, now: Wall) {
+        if before <= now {
+            return;
+        }
+
+        for (_, day) in self.days.range_mut(day_of(now)..=day_of(before)) {
+            for track in day.tracks.values_mut() {
+                track.demote_uptime(now, before);
+            }
+            day.digest = None;
+            day.is_saved = false;
         }
     }
 

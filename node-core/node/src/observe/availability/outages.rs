@@ -139,8 +139,9 @@ impl Narrator<'_> {
                     .clone_into(&mut outage.action);
                 outage.data = self.has_data.then_some(OutageData::Undone);
             }
-            // The fate of files is open until the agent runs again.
-            (NoteKind::StateLost, Some(outage)) if !self.has_data || outage.data.is_some() => {
+            (NoteKind::StateLost, Some(outage))
+                if !self.has_data || self.has_lost_files(outage) =>
+            {
                 outage.data = Some(OutageData::StateLost);
             }
             (NoteKind::Restored { node, taken }, Some(outage)) => {
@@ -157,6 +158,18 @@ impl Narrator<'_> {
             }),
             _ => {}
         }
+    }
+
+    /// Returns `true` if an accepted loss took effect: the agent runs again, and not on the host
+    /// that was missing, which would have brought the files back.
+    fn has_lost_files(&self, outage: &Outage) -> bool {
+        let Some(ServiceState::Up(host)) = self.state_at(outage.to) else { return false };
+        let absences =
+            [OutageCause::Offline(*host), OutageCause::Asleep(*host), OutageCause::ShutDown(*host)];
+
+        let intervals = self.lifetime.track.intervals.iter();
+        let run = intervals.filter(|interval| (outage.from..outage.to).contains(&interval.from));
+        !run.filter_map(cause_of).any(|cause| absences.contains(cause))
     }
 
     /// Returns what became of the changes that `host` had made after its snapshot.

@@ -36,6 +36,8 @@ const MAX_DRIFT_MS: u64 = 1_000;
 struct Sample {
     at: Instant,
     wall: Wall,
+    /// Corrected time under which the sample is in the history.
+    recorded_at: Option<Wall>,
     /// Time that the sample took the event loop.
     cost: Duration,
     cluster: ClusterId,
@@ -87,6 +89,7 @@ impl Sample {
         Self {
             at,
             wall,
+            recorded_at: None,
             cluster: node.cluster(),
             present_members: node.present(),
             sightings,
@@ -139,9 +142,18 @@ impl Availability {
             state.history.note(&name, note);
         }
         let now = Wall(sample.wall.0.saturating_add_signed(state.clock_offset_ms));
-        if now.is_set() {
-            recorder.record(now, std::mem::take(&mut sample.sightings), &mut state.history);
+        if !now.is_set() {
+            return;
         }
+
+        // Members that pull the time behind the own clock may have booted in the past.
+        if state.clock_offset_ms > -MAX_DRIFT_MS.cast_signed()
+            && let Some(before) = previous.and_then(|previous| previous.recorded_at)
+        {
+            state.history.set_clock_back(before, now);
+        }
+        sample.recorded_at = Some(now);
+        recorder.record(now, std::mem::take(&mut sample.sightings), &mut state.history);
     }
 }
 

@@ -34,6 +34,8 @@ struct PreviousCounters {
 /// Metrics of one second.
 #[derive(Debug)]
 pub(super) struct CollectedMetrics {
+    /// Seconds since the previous collection, on the monotonic clock.
+    pub(super) elapsed_s: u64,
     pub(super) load: MachineLoad,
     pub(super) sensors: SensorReadings,
     pub(super) samples: Vec<Sample>,
@@ -66,8 +68,8 @@ impl MetricsCollector {
         let now = Instant::now();
         let previous = self.previous.take();
         let span = previous.as_ref().map(|previous| now - previous.at);
-        // The bytes of a long pause would make a peak in the second after it.
-        let short_span = span.filter(|span| span.as_secs() < Recorder::MAX_PAUSE_SECONDS);
+        // The bytes of a stall that is too long to be spread would make a peak.
+        let short_span = span.filter(|span| span.as_secs() < Recorder::MAX_STALL_SECONDS);
         let baseline = previous.as_ref().zip(short_span);
 
         let mut samples: Vec<Sample> = Vec::with_capacity(agents.len() + 1);
@@ -112,7 +114,8 @@ impl MetricsCollector {
         let counters = agents.iter().map(|agent| (agent.name.clone(), agent.clone()));
         self.previous = Some(PreviousCounters { at: now, machine, agents: counters.collect() });
         let agents = agents.into_iter().filter(|agent| !excluded.has(&agent.name)).collect();
-        CollectedMetrics { load, sensors, samples, jobs, other_percent, vitals, agents }
+        let elapsed_s = span.unwrap_or_default().as_secs();
+        CollectedMetrics { elapsed_s, load, sensors, samples, jobs, other_percent, vitals, agents }
     }
 }
 

@@ -168,6 +168,7 @@ impl Monitor {
     /// Stores and evaluates the metrics of one second.
     fn store(&self, collected: CollectedMetrics, now: Now, values: &Values) {
         let CollectedMetrics {
+            elapsed_s,
             load,
             sensors,
             mut samples,
@@ -187,7 +188,7 @@ impl Monitor {
 
         let second = now.wall.0 / 1_000;
         samples.extend(jobs.into_iter().chain(self.0.disks.samples()));
-        self.0.store.record(second, samples);
+        self.0.store.record_elapsed(second, elapsed_s, samples);
         for program in self.0.programs.lock().measure(second, other_percent) {
             let source = MetricSource::Program(program.name);
             self.0.store.recorder().record_mean(
@@ -282,12 +283,14 @@ async fn collect(
         let collector = Arc::clone(&collector);
         let measure = move || {
             let started = std::time::Instant::now();
-            let now =
-                Now { at: Instant::default() + monitor.0.started.elapsed(), wall: clock::wall() };
             let excluded = &values.monitor_exclude;
             let mut collected =
-                collector.lock().gather(now.wall.0 / 1_000, monitor.clock_offset(), excluded);
+                collector.lock().gather(clock::wall().0 / 1_000, monitor.clock_offset(), excluded);
             add_traffic(&mut collected, monitor.traffic(), excluded);
+
+            // The time is read last, since the collection itself may stall.
+            let now =
+                Now { at: Instant::default() + monitor.0.started.elapsed(), wall: clock::wall() };
             let agents = collected.agents.len();
             monitor.store(collected, now, &values);
             tracing::trace!(agents, took_us = started.elapsed().as_micros(), "measured");

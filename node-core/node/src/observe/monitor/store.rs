@@ -59,9 +59,15 @@ impl MetricStore {
         MutexGuard::map(self.recent.lock(), |recent| &mut recent.recorder)
     }
 
-    /// Records the samples of a second since the Unix epoch.
+    /// Records the samples of a second since the Unix epoch, whose counts took `elapsed_s` seconds.
+    pub(super) fn record_elapsed(&self, second: u64, elapsed_s: u64, samples: Vec<Sample>) {
+        self.write(|recorder| recorder.record(second, elapsed_s, samples));
+    }
+
+    /// Records samples whose counts took one second.
+    #[cfg(test)]
     pub(crate) fn record(&self, second: u64, samples: Vec<Sample>) {
-        self.write(|recorder| recorder.record(second, samples));
+        self.record_elapsed(second, 1, samples);
     }
 
     /// Writes the open slice, before the node stops.

@@ -167,3 +167,28 @@ fn reused_name_has_no_past() {
     let report = report_at(&history, 60);
     assert_eq!((report.since, report.outage_count), (Some(at(47)), 0));
 }
+
+#[test]
+fn accepted_loss_is_void_if_the_agent_continues_on_the_missing_host() {
+    let lost = down(Evidence::Witnessed, OutageCause::Offline(ATTIC));
+    let mut history = watch(&[(11, up(ATTIC)), (26, lost), (3, starting()), (21, up(ATTIC))]);
+    history.note(&shop(), Note { at: at(36), kind: NoteKind::StateLost });
+
+    assert_eq!(report_at(&history, 60).outages[0].data, Some(OutageData::Complete));
+}
+
+#[test]
+fn clock_that_is_set_back_deletes_nothing_and_hides_no_outage() {
+    let mut history = unaware_host();
+    history.set_clock_back(at(60), at(20));
+    assert_eq!(report_at(&history, 60).day.up_ms, 60_000);
+
+    // A member still has the records of the future.
+    history.merge(day_of(at(0)), &shop(), &unaware_host().track(&shop()).until(at(20)));
+    let state = ServiceState::Down(OutageCause::Exit("error".to_owned()));
+    let observation = Observation { evidence: Evidence::Reported, state };
+    history.record(&shop(), &Interval { from: at(10), to: at(40), observation });
+
+    let outage = report_at(&history, 60).outages.remove(0);
+    assert_eq!((outage.from, outage.to), (at(20), at(40)));
+}

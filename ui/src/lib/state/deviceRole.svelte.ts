@@ -1,0 +1,23 @@
+// Rights of this browser, if it is a paired device.
+
+import { isOnOtherDevice, readDeviceRole } from "$lib/ipc/device";
+
+import { repeat } from "./repeat";
+
+/** Polling interval; the role of a device changes only when it is paired again. */
+const POLL_MS = 60_000;
+
+let isRestricted = $state(false);
+
+/** Polls the role of a paired device. Returns a function that stops polling. */
+export function followDeviceRole(): (() => void) | undefined {
+  if (!isOnOtherDevice()) return undefined;
+
+  return repeat(POLL_MS, readDeviceRole, (role) => {
+    if (role !== null) isRestricted = role !== "operator";
+  });
+}
+
+/** Returns the reason why this device may not do more than a responder, or null. */
+export const deviceReason = (): string | null =>
+  isRestricted ? "Requires a device that is paired as Operator." : null;
