@@ -111,7 +111,7 @@ fn flapping_agent_is_parked_alone() {
 
     assert_eq!(world.agent(1, &flapping).unwrap().phase, Some(AgentPhase::Failed));
     let reason = waiting_reasons(&world, &flapping).unwrap();
-    assert_eq!(reason, ["keeps crashing: starts again about twice a minute"]);
+    assert_eq!(reason, ["keeps crashing: starts again after a pause"]);
     assert!(
         healthy_agents
             .iter()

@@ -1,5 +1,6 @@
 //! Problems and their notifications: each message arrives once, and is true at that moment.
 
+mod events;
 mod home;
 
 use std::time::Duration;

@@ -24,6 +24,7 @@ use crate::{
     content::{self, Content},
     control::AgentApi,
     decide::{
+        clock_sync,
         market::{self, SealedBidStore},
         questions, sessions,
     },
@@ -235,6 +236,7 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     market::start(&base, sealed_bids.clone());
     market::reservations::start(&base, gateway.clone());
     questions::start(&base);
+    clock_sync::start(&base);
     sessions::start(&base, rpc.clone(), gateway.clone(), models.clone(), content.clone());
 
     let Base { net, host, consensus, supervisor, tasks, .. } = base;

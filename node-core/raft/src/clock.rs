@@ -78,6 +78,15 @@ impl IdleTime {
         nanos(self.elapsed())
     }
 
+    /// Returns `true` if this node has missed a noticeable part of the time by which an entry
+    /// advances the Raft clock.
+    pub(super) fn lags_behind(self, advance_nanos: u64) -> bool {
+        /// Exceeds the usual variation in the delay of entries.
+        const TOLERANCE: Duration = Duration::from_secs(1);
+
+        Duration::from_nanos(advance_nanos).saturating_sub(self.elapsed()) > TOLERANCE
+    }
+
     fn elapsed(self) -> Duration {
         self.accumulated.saturating_add(self.since.map_or(Duration::ZERO, |since| since.elapsed()))
     }
@@ -90,6 +99,15 @@ fn nanos(time: Duration) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn entry_reveals_missed_time() {
+        let idle = IdleTime::begin();
+        tokio::time::advance(Duration::from_secs(5)).await;
+
+        assert!(!idle.lags_behind(5_100_000_000));
+        assert!(idle.lags_behind(100_000_000_000));
+    }
 
     #[tokio::test(start_paused = true)]
     async fn clock_resumes_from_the_replicated_time_and_advances() {

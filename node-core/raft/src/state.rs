@@ -264,6 +264,10 @@ impl RaftStateMachine<Types> for StateMachine {
             }));
         }
         if machine.state.clock() > old_clock {
+            // Stewards have set their timers by the lagging clock.
+            if machine.idle.lags_behind(machine.state.clock() - old_clock) {
+                changed_parts.extend(StatePart::ALL);
+            }
             machine.idle = IdleTime::begin();
         }
         if machine.end_replay() {

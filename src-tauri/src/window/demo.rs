@@ -55,6 +55,8 @@ fn build(app: &AppHandle, label: &str, url: Url, size: WindowSize) -> tauri::Res
     let opener = app.clone();
     let window = WebviewWindowBuilder::new(app, label, WebviewUrl::External(url))
         .title("Covey demo")
+        // Keeps the demo's pages and storage out of the user's profile.
+        .incognito(true)
         .inner_size(size.width.into(), size.height.into())
         .on_navigation(is_on_loopback)
         .on_new_window(move |url, _| {

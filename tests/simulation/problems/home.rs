@@ -98,14 +98,19 @@ impl Home {
 
     pub(super) fn run(&mut self, seconds: u32) {
         for _ in 0..seconds {
-            let live: Vec<usize> = self.world.live().map(|(index, _)| index).collect();
-            self.uptimes.retain(|index, _| live.contains(index));
-            for index in live {
-                self.measure(index);
-                self.deliver(index);
-            }
-            self.world.run_for(Duration::from_secs(1));
+            self.step(Duration::from_secs(1));
         }
+    }
+
+    /// Lets each live machine measure and deliver once, and then runs for `span`.
+    pub(super) fn step(&mut self, span: Duration) {
+        let live: Vec<usize> = self.world.live().map(|(index, _)| index).collect();
+        self.uptimes.retain(|index, _| live.contains(index));
+        for index in live {
+            self.measure(index);
+            self.deliver(index);
+        }
+        self.world.run_for(span);
     }
 
     fn measure(&mut self, index: usize) {

@@ -25,6 +25,12 @@ pub(super) async fn run(client: &Client, out: &Out, name: Option<&Name>) -> CliR
         Some(_) | None => url.as_str(),
     };
     out.result(&serde_json::json!({ "url": shown_url }), || shown_url.to_owned());
+    if name.is_none() && shown_url != url {
+        out.note(
+            "this address does not sign you in; `covey open` in a terminal prints one that does",
+        );
+    }
+
     // The browser would run as root, on an address that the user of the node has chosen.
     if std::env::var_os("SUDO_USER").is_some() {
         out.note("no browser is opened under `sudo`; open the address on this computer");

@@ -90,7 +90,10 @@ fn outage_text(outage: &Outage) -> String {
         None => String::new(),
         Some(OutageData::Complete) => " It continued with its latest files.".to_owned(),
         Some(OutageData::Missing { after }) => {
-            format!(" Any changes after {} are missing.", format_time(after))
+            format!(
+                " It continued from the snapshot of {}, without later changes, if any.",
+                format_time(after)
+            )
         }
         Some(OutageData::KeptAside { after }) => {
             format!(" Changes after {} were kept aside.", format_time(after))

@@ -15,6 +15,8 @@ pub(super) struct Omissions {
     pub(super) notes: Vec<String>,
     /// Places outside the data folders, each with its agent.
     places: Vec<String>,
+    /// Agents without a data folder.
+    without_data: Vec<String>,
 }
 
 impl Omissions {
@@ -28,6 +30,8 @@ impl Omissions {
             let data = histories.iter().find(|data| data.name == agent.id && data.has_agent);
             omissions.add(&agent.id, data, &agent.unprotected);
         }
+        let summary = omissions.without_data_note();
+        omissions.notes.extend(summary);
 
         for DataHistory { name, .. } in histories.iter().filter(|data| !data.has_agent) {
             let note = format!("not exported: the data of {name}, a removed agent or replica");
@@ -39,9 +43,7 @@ impl Omissions {
     fn add(&mut self, name: &Name, data: Option<&DataHistory>, places: &[UnprotectedPlace]) {
         let mut snapshots = data.iter().flat_map(|data| &data.snapshots);
         if data.is_none() {
-            let files = UnprotectedPlace::list(places);
-            let files = files.as_deref().unwrap_or("its working folder");
-            self.notes.push(format!("not exported: {name}, which has no data folder, and {files}"));
+            self.without_data.push(name.to_string());
         } else if snapshots.any(|snapshot| snapshot.standing == SnapshotStanding::Conflict) {
             self.notes.push(format!("not exported: the other side of the conflict of {name}"));
         }
@@ -49,6 +51,11 @@ impl Omissions {
         // The user has chosen to do without excluded files.
         let places = places.iter().filter(|place| !matches!(place, UnprotectedPlace::Excluded(_)));
         self.places.extend(places.map(|place| format!("{place} of {name}")));
+    }
+
+    fn without_data_note(&self) -> Option<String> {
+        let names = self.without_data.join(", ");
+        (!names.is_empty()).then(|| format!("not exported, for lack of a data folder: {names}"))
     }
 
     /// Fails if an agent writes to a place that the export lacks.
@@ -72,6 +79,18 @@ pub(super) fn without(places: &[UnprotectedPlace]) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn agents_without_data_share_one_line() {
+        let mut omissions = Omissions::default();
+        assert_eq!(omissions.without_data_note(), None);
+
+        for name in ["bot", "wiki"] {
+            omissions.add(&Name::new(name).unwrap(), None, &[]);
+        }
+
+        assert!(omissions.without_data_note().unwrap().ends_with(": bot, wiki"));
+    }
 
     #[test]
     fn bind_mount_makes_an_export_incomplete_and_excluded_files_do_not() {

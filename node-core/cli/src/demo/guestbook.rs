@@ -18,7 +18,7 @@ use covey_host::HostConfig;
 use covey_os::task::TaskSet;
 use covey_types::agent::DataFolder;
 use http_body_util::BodyExt as _;
-use hyper::{HeaderMap, Method, Request, StatusCode, header::HOST};
+use hyper::{HeaderMap, Method, Request, StatusCode, header};
 use percent_encoding::percent_decode_str;
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpListener;
@@ -113,7 +113,10 @@ pub(super) async fn serve() -> CliResult<()> {
     };
     file.append("").map_err(cannot("create the guest book"))?;
 
-    let show_page = |file: State<BookFile>| async move { file.read().map(|it| Html(page(&it))) };
+    // A browser's cache would keep the entries on disk after the demo has ended.
+    let show_page = |file: State<BookFile>| async move {
+        file.read().map(|it| ([(header::CACHE_CONTROL, "no-store")], Html(page(&it))))
+    };
     let sign_page = |file: State<BookFile>, headers: HeaderMap, form: String| async move {
         check_site(&headers)?;
         file.sign(&form_text(&form)).map(|()| Redirect::to("/"))
@@ -144,7 +147,15 @@ fn page(book: &Book) -> String {
     let item = |Entry { text, computer }: &Entry| {
         format!("<li><q>{}</q><small>signed on {}</small></li>", escape(text), escape(computer))
     };
+    let hint = if book.entries.iter().any(|entry| entry.computer != book.computer) {
+        "It has moved here with its entries. Go back to the demo for the next step."
+    } else {
+        "Sign it, go back to the demo and switch {computer} off. \
+         Then <a href=\"/\">reload this page</a>."
+    };
+
     include_str!("guestbook.html")
+        .replace("{hint}", hint)
         .replace("{max}", &MAX_ENTRY_LEN.to_string())
         .replace("{computer}", &escape(&book.computer))
         .replace("{entries}", &book.entries.iter().map(item).collect::<String>())
@@ -164,7 +175,7 @@ async fn request(port: u16, method: Method, text: &str) -> CliResult<Book> {
     let request = Request::builder()
         .method(method)
         .uri("/entries")
-        .header(HOST, format!("{NAME}.localhost:{port}"))
+        .header(header::HOST, format!("{NAME}.localhost:{port}"))
         .body(Body::from(text.to_owned()))
         .map_err(CliError::malformed)?;
     let connections = TaskSet::default();

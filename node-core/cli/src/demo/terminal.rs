@@ -55,6 +55,7 @@ pub(super) async fn guide(
     let has_prompt = is_in_foreground();
     let place = if has_prompt { "here, or in another terminal" } else { "in another terminal" };
     out.line(&format!("\nType the commands {place}. Ctrl-C ends the demo too."));
+    out.line("In another terminal, always write `covey demo`: plain `covey` is your own cluster.");
 
     let print_changes = async {
         while steps.changed().await.is_ok() {

@@ -20,7 +20,7 @@ use crate::{
     node::Node,
     outbox::CommandError,
     problems::{ProblemKind, ProblemView, Remedy},
-    records::SharedKey,
+    records::{SharedKey, SharedValue},
     supervision::{
         AgentOrder, KnownVersion, Supervision, Update, agent_specs, name_of, overwritten_edit,
         versions_of,
@@ -86,7 +86,7 @@ impl Node {
                     SpecVersionState::Current
                 }
                 Some(next) if next.previous.is_some_and(|previous| previous < version.number) => {
-                    SpecVersionState::Abandoned
+                    self.skipped_state(version, next)
                 }
                 Some(_) => SpecVersionState::Earlier,
             };
@@ -101,6 +101,23 @@ impl Node {
             }
         };
         versions.iter().rev().map(view).collect()
+    }
+
+    /// Returns the state of a version that `next` does not build on. Only the latest failure of an
+    /// agent is on record.
+    fn skipped_state(
+        &self,
+        version: &KnownVersion<'_>,
+        next: &KnownVersion<'_>,
+    ) -> SpecVersionState {
+        let key = SharedKey::UpdateFailure(version.spec.name.clone());
+        if let Some(SharedValue::UpdateFailure(failure)) = self.gossip.shared().get(&key)
+            && (version.written..next.written).contains(&failure.of)
+        {
+            let reason = failure.reason.as_str().to_owned();
+            return SpecVersionState::Failed { instance: failure.instance.clone(), reason };
+        }
+        SpecVersionState::Abandoned
     }
 
     /// Returns the specification of a kept version of an agent.

@@ -207,7 +207,7 @@ impl DecisionInputs<'_> {
                 format!("a random one of {}", titles.join(", "))
             }
             HoldReason::BackingOff => "restarting after a delay".to_owned(),
-            HoldReason::Retrying => "keeps crashing: starts again about twice a minute".to_owned(),
+            HoldReason::Retrying => "keeps crashing: starts again after a pause".to_owned(),
             HoldReason::Failed => "keeps crashing: restart it manually".to_owned(),
             HoldReason::DataAway(node) => {
                 format!("waits for {}, which may have its newest data", title(node))

@@ -5,7 +5,7 @@
 //! that are up. Two nodes may act as steward at once, or none for a while. This is safe, because
 //! the log alone decides which proposals take effect.
 
-use std::{future::pending, sync::Arc};
+use std::{collections::BTreeSet, future::pending, sync::Arc};
 
 use covey_core::Input;
 use covey_raft::{ConsensusHandle, MembershipSnapshot, PROPOSE_TIMEOUT, ProposeError, RaftGroup};
@@ -67,6 +67,12 @@ impl Stewardship {
     /// Returns `true` if this node does the work alone in an overlay, outside the Raft log.
     pub(crate) fn has_overlay(&self) -> bool {
         self.is_overlay_part() && self.group.as_ref().is_some_and(|(group, _)| group.has_overlay())
+    }
+
+    /// Returns the other members that are up, as this node sees it.
+    pub(crate) fn live_peers(&self) -> BTreeSet<NodeId> {
+        let membership = self.membership.borrow();
+        membership.as_ref().map(|(_, members)| members.alive.clone()).unwrap_or_default()
     }
 
     /// Returns the id of this node.

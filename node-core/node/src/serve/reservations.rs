@@ -32,7 +32,11 @@ pub(crate) fn held_by_other(
 /// Describes a reservation: `studio is reserved for attic until 18:00`.
 pub(crate) fn describe(reservation: &ActiveReservation, nodes: &[NodeView]) -> String {
     let target = target_name(&reservation.target, nodes);
-    let holder = member_name(reservation.holder, nodes);
+    let holder = if reservation.target == ReservationTarget::Computer(reservation.holder) {
+        "its own user".to_owned()
+    } else {
+        member_name(reservation.holder, nodes)
+    };
     format!("{target} is reserved for {holder} until {}", format_local_time(reservation.end))
 }
 

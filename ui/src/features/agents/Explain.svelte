@@ -47,15 +47,20 @@
 
   const candidates = $derived(placement?.candidates ?? []);
   const preferred = $derived(candidates.find(({ node }) => node === agent.pin));
+  const hostMark = $derived(
+    agent.phase === "failed" || agent.phase === "backing_off" || agent.phase === "finished"
+      ? ({ tone: "idle", text: "last ran here" } as const)
+      : ({ tone: "ok", text: "runs here" } as const),
+  );
 
   /** Describes a candidate. The weight of a computer is a term that only the score needs. */
   function describe(candidate: CandidateView): string {
     const { hosts, score, excluded, ask, terms, colocated_replicas: copies } = candidate;
-    if (score === null) return [...(hosts ? ["runs here"] : []), ...excluded].join("; ");
+    if (score === null) return [...(hosts ? [hostMark.text] : []), ...excluded].join("; ");
     if (strategy === "pinned" && !hosts && candidate.node !== agent.pin)
       return "only if you move it there";
     return [
-      hosts ? "runs here" : "can run it",
+      hosts ? hostMark.text : "can run it",
       ...(ask === null ? terms.filter((term) => !term.startsWith("weight ")) : [formatAsk(ask)]),
       ...(copies > 0 ? [pluralize(copies, "other copy", "other copies")] : []),
     ].join(", ");
@@ -84,7 +89,7 @@
     {#each showsAll ? candidates : candidates.slice(0, COLLAPSED_COUNT) as candidate (candidate.node)}
       <li>
         <StatusMark
-          tone={candidate.hosts ? "ok" : candidate.score === null ? "idle" : "active"}
+          tone={candidate.hosts ? hostMark.tone : candidate.score === null ? "idle" : "active"}
           label={candidate.hosts
             ? "Current computer"
             : candidate.score === null

@@ -55,7 +55,7 @@
           <strong>Version {number}</strong>
           {#if mark}<StatusMark tone={mark.tone} label={mark.label} />{/if}
           <span class="quiet origin">{ago(version.at, now)}, from {nodeName(version.author)}</span>
-          {#if version !== latest && latest !== undefined}
+          {#if version !== latest && latest !== undefined && ["current", "earlier"].includes(state.kind)}
             {@const isKept = state.kind === "current"}
             <Confirm
               action={isKept ? "Keep" : "Roll back"}

@@ -21,7 +21,7 @@ export function describeVersion({ state }: SpecVersionView): VersionText {
         note: `${state.instance}: ${state.reason.replaceAll("`", "")}`,
       };
     case "abandoned":
-      return { mark: { tone: "idle", label: "Not completed" } };
+      return { mark: { tone: "idle", label: "Failed or interrupted" } };
     case "earlier":
       return {};
   }

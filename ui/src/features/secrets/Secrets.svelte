@@ -103,7 +103,7 @@
           </Button>
           <Confirm
             action="Revert {name}"
-            sentence="The secret gets the value from before its last change. Agents get it at their next start."
+            sentence="If the secret was ever changed, it gets the value from before its last change. Agents get it at their next start."
             reason={changeReason(secret)}
             line={commandLineOf("secret.revert", name)}
             onconfirm={() => secrets.revert(name)}>Revert</Confirm

@@ -275,3 +275,23 @@ test("instances that moved take precedence when rows are scarce", () => {
   expect(lane.bars.map(({ instance }) => instance.id)).toEqual(["x", "z"]);
   expect(lane.hidden).toBe(1);
 });
+
+test("agents share a row only if rows are scarce", () => {
+  const instances = ["shop", "bot", "shop"].map((agent, from): Instance => ({
+    id: String(from),
+    agent,
+    node: "a",
+    from,
+    isStartKnown: true,
+    until: from + 1,
+    restarts: [],
+    end: "ended",
+    endDescription: "",
+    cameFrom: null,
+  }));
+  const rows = (maxRows: number): number[] =>
+    packLane("a", instances, 1_000, maxRows).bars.map(({ row }) => row);
+
+  expect(rows(2)).toEqual([0, 1, 0]);
+  expect(rows(1)).toEqual([0, 0, 0]);
+});

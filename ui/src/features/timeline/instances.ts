@@ -303,7 +303,7 @@ export type Lane = {
 
 /**
  * Packs the instances of one node into at most `maxRows` rows without overlap. If not all fit,
- * instances that moved, ended or restarted take precedence.
+ * instances that moved, ended or restarted take precedence. Agents share a row only if rows are scarce.
  */
 export function packLane(
   node: string,
@@ -311,6 +311,8 @@ export function packLane(
   now: number,
   maxRows: number,
 ): Lane {
+  const separateBars = assignRows(instances, now, maxRows, false);
+  if (separateBars.length === instances.length) return laneOf(node, separateBars, 0);
   const allBars = assignRows(instances, now, maxRows);
   if (allBars.length === instances.length) return laneOf(node, allBars, 0);
   const eventfulInstances = instances.filter(
@@ -329,13 +331,22 @@ function laneOf(node: string, bars: Lane["bars"], hidden: number): Lane {
   return { node, bars, rows: 1 + Math.max(0, ...bars.map(({ row }) => row)), hidden };
 }
 
-function assignRows(instances: readonly Instance[], now: number, maxRows: number): Lane["bars"] {
+function assignRows(
+  instances: readonly Instance[],
+  now: number,
+  maxRows: number,
+  mixesAgents = true,
+): Lane["bars"] {
+  const rowAgents: string[] = [];
   const rowEnds: number[] = [];
   const sortedInstances = instances.toSorted((a, b) => a.from - b.from || (a.id < b.id ? -1 : 1));
   return sortedInstances.flatMap((instance) => {
-    const freeRow = rowEnds.findIndex((end) => end <= instance.from);
+    const freeRow = rowEnds.findIndex(
+      (end, row) => end <= instance.from && (mixesAgents || rowAgents[row] === instance.agent),
+    );
     const row = freeRow < 0 ? rowEnds.length : freeRow;
     if (row >= maxRows) return [];
+    rowAgents[row] = instance.agent;
     rowEnds[row] = instance.until ?? now + 1;
     return [{ instance, row }];
   });

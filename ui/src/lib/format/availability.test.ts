@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { describeTotals, formatUptime } from "./availability";
+import { describeData, describeTotals, formatUptime } from "./availability";
 
 const NONE = { up_ms: 0, down_ms: 0, stopped_ms: 0, unknown_ms: 0 };
 
@@ -14,4 +14,8 @@ test("unknown time has no percentage, and is named", () => {
 
   expect(formatUptime(totals)).toBe("–");
   expect(describeTotals(totals)).toEqual(["1 h 55 min unknown"]);
+});
+
+test("a start from a snapshot claims no loss", () => {
+  expect(describeData({ kind: "missing", after: 0 }, 0)).toMatch(/^It continued .* if any\.$/);
 });

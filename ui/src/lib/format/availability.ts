@@ -49,7 +49,7 @@ export function describeData(data: OutageData, now: number): string {
     case "complete":
       return "It continued with its latest files.";
     case "missing":
-      return `Any changes after ${formatTime(data.after, now)} are missing.`;
+      return `It continued from the snapshot of ${formatTime(data.after, now)}, without later changes, if any.`;
     case "kept_aside":
       return `Changes after ${formatTime(data.after, now)} were kept aside.`;
     case "undone":

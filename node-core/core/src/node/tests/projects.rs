@@ -39,6 +39,17 @@ fn failing_service_ends_an_update_before_the_start_timeout() {
 }
 
 #[test]
+fn failed_version_keeps_its_reason_after_the_next_update() {
+    let mut node = updating_project();
+    report(&mut node, ProjectHealth::Failing(FAULT.to_owned()));
+
+    node.command(Command::UpdateAgent { spec: Box::new(spec("shop:3")) });
+
+    let failure = SpecVersionState::Failed { instance: shop(), reason: FAULT.to_owned() };
+    assert_eq!(node.node.spec_versions(&shop())[1].state, failure);
+}
+
+#[test]
 fn trial_lasts_until_all_services_have_been_ready_for_its_time() {
     let mut node = updating_project();
     node.report_started("shop");

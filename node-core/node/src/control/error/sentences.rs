@@ -299,7 +299,11 @@ pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static st
         ErrorCode::ExecRejected { reason } => (
             "The command was not started.",
             sentence(reason),
-            "Check the agent, and the rights of this computer.",
+            if reason.contains(" is reserved for ") {
+                "Wait until then, or run the command on that computer itself."
+            } else {
+                "Check the agent, and the rights of this computer."
+            },
         ),
         ErrorCode::WakeRejected { reason } => {
             ("No wake-up signal was sent.", sentence(reason), advice::wake(*reason))

@@ -21,6 +21,11 @@ pub(super) fn problems(node: &Node, economics: &Economics) -> Vec<ProblemView> {
 
         let view = auction.view(number, auction.opened, false);
         let lot = view.reservation?;
+        let is_leading = nodes.iter().any(|member| member.this && member.id == rival);
+        let min_bid = view.min_bid?.get();
+        let remedy =
+            if is_leading { Remedy::view_auction(number) } else { Remedy::bid(number, min_bid) };
+
         let rival = member_name(rival, &nodes);
         let target = target_name(&lot.target, &nodes);
         let text = format!("{rival} bids for the time that {} holds on {target}", member.name);
@@ -28,7 +33,7 @@ pub(super) fn problems(node: &Node, economics: &Economics) -> Vec<ProblemView> {
         let detail = format!("Without a higher bid, {rival} gets it from {start} to {end}.");
         let problem =
             ProblemView::new(ProblemKind::ReservationContested, Subject::Node(holder), text);
-        Some(problem.detail(detail).since(view.at).remedy(Remedy::bid(number, view.min_bid?.get())))
+        Some(problem.detail(detail).since(view.at).remedy(remedy))
     };
 
     let mut problems: Vec<_> = economics.reservations().contested().filter_map(problem).collect();

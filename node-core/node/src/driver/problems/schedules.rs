@@ -37,7 +37,7 @@ pub(super) fn problem(name: &Name, runs: &VecDeque<ScheduledRun>) -> Option<Prob
             .detail("Its work is not done until the next run.")
     } else if last.state == RunState::Failed {
         problem(ProblemKind::ScheduleFailed, format!("Schedule {name} failed"), last)
-            .detail(last.reason.as_ref().map_or("", |reason| reason.as_str()))
+            .detail(failure_detail(last.reason.as_ref().map_or("", |reason| reason.as_str())))
     } else if last.state == RunState::Missed && !is_open {
         problem(ProblemKind::ScheduleMissed, format!("Schedule {name} missed its run"), last)
             .detail("No computer could start it at the planned time.")
@@ -45,6 +45,15 @@ pub(super) fn problem(name: &Name, runs: &VecDeque<ScheduledRun>) -> Option<Prob
         return None;
     };
     Some(if is_open { problem } else { problem.remedy(Remedy::run_schedule(name)) })
+}
+
+/// Words the reason of a failure. The output is not quoted: it may contain secrets, and the detail
+/// leaves the cluster in notifications.
+fn failure_detail(reason: &str) -> String {
+    if reason.starts_with("exit code ") {
+        return format!("Its command ended with {reason}. For the cause, see the run's output.");
+    }
+    reason.to_owned()
 }
 
 /// Returns the open run if it has outlasted too many planned times.
@@ -88,6 +97,12 @@ mod tests {
         assert_eq!(kind(DAY_MS, &[Running, Skipped]), hung);
         assert_eq!(kind(MINUTE_MS, &[Running, Skipped, Skipped]), None);
         assert_eq!(kind(MINUTE_MS, &[Running, Skipped, Skipped, Skipped]), hung);
+    }
+
+    #[test]
+    fn exit_code_points_to_the_output() {
+        assert!(failure_detail("exit code 1").ends_with("see the run's output."));
+        assert_eq!(failure_detail("expired"), "expired");
     }
 
     /// Returns the kind of problem after runs in these states, one in each period.

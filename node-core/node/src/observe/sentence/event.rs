@@ -393,8 +393,8 @@ pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
         EventKind::CreditsIssued { to, amount } => {
             sentence![account(to), " received ", count_noun(amount.get(), "credit")]
         }
-        EventKind::AuctionOpened { auction, auction_kind, lot, seller } => {
-            let lot = format!("{} ({})", lot.as_str(), auction_kind.replace('_', " "));
+        EventKind::AuctionOpened { auction, lot, seller, .. } => {
+            let lot = lot.as_str();
             sentence!["Auction ", Auction(*auction), " started: ", lot, " by ", account(seller)]
         }
         EventKind::AuctionClosed { auction, lot, winner: None, .. } => {

@@ -1,0 +1,87 @@
+//! Brings the Raft clock of a returning member up to date.
+//!
+//! Members learn that clock only from log entries. One that was off or cut off lacks the time since
+//! the last entry, so it would show too much time left, and act late as a steward. While a deadline
+//! is pending, a node that gains a live peer therefore writes an entry without effect.
+
+use std::{collections::BTreeSet, time::Duration};
+
+use covey_raft::{PROPOSE_TIMEOUT, ProposeError};
+use covey_state::{
+    cluster_state::{ClusterState, StatePart},
+    questions::QuestionCommand,
+};
+use tokio::time::sleep;
+
+use crate::base::{Base, stewardship::Stewardship};
+
+/// Pause before an attempt is repeated, for example for lack of a majority.
+const RETRY_INTERVAL: Duration = Duration::from_secs(2);
+/// Command that is always refused, so that its entry only carries the clock of the leader.
+const NO_OP: QuestionCommand = QuestionCommand::Expire { question: u64::MAX };
+
+/// Starts the task.
+pub(crate) fn start(base: &Base) {
+    base.supervise("Raft clock sync", |base| follow(base.stewardship(StatePart::Questions)));
+}
+
+/// Runs until the node stops.
+async fn follow(mut stewardship: Stewardship) {
+    let mut known_peers = BTreeSet::new();
+    let mut is_due = false;
+    loop {
+        let peers = stewardship.live_peers();
+        is_due |= !peers.is_subset(&known_peers);
+        known_peers = peers;
+
+        if is_due {
+            is_due = !synchronize(&stewardship).await;
+        }
+        tokio::select! {
+            is_running = stewardship.changed() => if !is_running { return },
+            () = sleep(RETRY_INTERVAL), if is_due => {}
+        }
+    }
+}
+
+/// Writes an entry if a deadline is pending. Returns `false` if the attempt must be repeated.
+async fn synchronize(stewardship: &Stewardship) -> bool {
+    let Some(group) = stewardship.group() else { return false };
+    let Ok((is_needed, _)) = group.read_linearizable(PROPOSE_TIMEOUT, has_deadline).await else {
+        return false;
+    };
+    if !is_needed {
+        return true;
+    }
+
+    // An observer may not propose, and relies on the members that see it return.
+    let outcome = stewardship.propose(NO_OP, None).await;
+    matches!(outcome, Ok(_) | Err(ProposeError::Refused(_) | ProposeError::Forbidden))
+}
+
+fn has_deadline(state: &ClusterState) -> bool {
+    state.economics().due(0).next.is_some()
+        || state.questions().iter_open().next().is_some()
+        || state.sessions().iter_running().next().is_some()
+        || state.tasks().open_count() > 0
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_state::cluster_state::ProposalEntry;
+    use covey_types::{NodeId, Wall};
+
+    use super::*;
+
+    #[test]
+    fn entry_advances_the_clock_and_leaves_no_deadline() {
+        let mut state = ClusterState::default();
+        let mut entry = ProposalEntry::new(NodeId([1; 32]), Wall(1), NO_OP);
+        entry.set_clock(100);
+
+        state.apply(entry).unwrap_err();
+
+        assert_eq!(state.clock(), 100);
+        assert!(!has_deadline(&state));
+    }
+}
