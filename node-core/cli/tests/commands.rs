@@ -657,6 +657,7 @@ fn open_passes_the_panel_to_the_browser_without_the_token() {
     assert_eq!(without_browser.stdout, with_browser.stdout);
     let note = String::from_utf8(without_browser.stderr).unwrap();
     assert!(note.starts_with("no browser was opened"), "{note}");
+    assert!(note.contains("an address that signs you in"), "{note}");
     let json = covey(&node.folder).args(["--json", "open"]).env("PATH", folder.path()).output();
     let json = String::from_utf8(json.unwrap().stdout).unwrap();
     assert!(json.contains(panel) && !json.contains(token), "{json}");

@@ -25,17 +25,17 @@ pub(super) async fn run(client: &Client, out: &Out, name: Option<&Name>) -> CliR
         Some(_) | None => url.as_str(),
     };
     out.result(&serde_json::json!({ "url": shown_url }), || shown_url.to_owned());
-    if name.is_none() && shown_url != url {
-        out.note(
-            "this address does not sign you in; `covey open` in a terminal prints one that does",
-        );
-    }
 
+    let advice = if shown_url == url {
+        "open the address on this computer"
+    } else {
+        "run `covey open` in a terminal for an address that signs you in"
+    };
     // The browser would run as root, on an address that the user of the node has chosen.
     if std::env::var_os("SUDO_USER").is_some() {
-        out.note("no browser is opened under `sudo`; open the address on this computer");
+        out.note(&format!("no browser is opened under `sudo`; {advice}"));
     } else if let Err(error) = desktop::open(&browser_url) {
-        out.note(&format!("no browser was opened: {error}; open the address on this computer"));
+        out.note(&format!("no browser was opened: {error}; {advice}"));
     }
     Ok(())
 }

@@ -43,9 +43,13 @@ async fn every_command_responds_alike_over_http_and_in_process() {
         let is_read = (entry.role, entry.tier) == (Role::Observer, ConfirmationLevel::Read)
             && entry.name != "doctor.run";
         let arguments = if is_read { json!({}) } else { json!({ "no_such": 1 }) };
+        // The range of this report ends at the time of the call.
+        let is_timed = entry.name == "agent.availability";
+        let comparable = |mut reply: Value| if is_timed { reply["agents"].take() } else { reply };
         let call_locally = async || {
             let response = local.call(entry.name.to_owned(), arguments.clone()).await;
-            response.map_or_else(|error| (false, to_json(&error)), |reply| (true, reply))
+            response
+                .map_or_else(|error| (false, to_json(&error)), |reply| (true, comparable(reply)))
         };
 
         // The HTTP call runs between two local calls. If their responses are equal, the state did
@@ -53,7 +57,8 @@ async fn every_command_responds_alike_over_http_and_in_process() {
         let (expected, response) = eventually(&control, async || {
             let before = call_locally().await;
             let (status, http_reply) = post(&endpoint, entry.name, &arguments).await;
-            (before == call_locally().await).then_some((before, (status == 200, http_reply)))
+            let response = (status == 200, comparable(http_reply));
+            (before == call_locally().await).then_some((before, response))
         })
         .await;
 
