@@ -364,7 +364,8 @@ function connectionLine(newest: EventView, events: readonly EventRecord[]): Line
   const [node] = commonNodes;
   let parts: Sentence;
   if (node === undefined) {
-    parts = [`The network was split${timeText}`];
+    // A split of the network looks the same as computers that go off one after the other.
+    parts = [`Several computers lost contact${timeText}`];
   } else if (commonNodes.length === 2 && subjects.size === 2) {
     parts = [
       ...joinList(commonNodes.map((node): SentencePart => ({ node }))),

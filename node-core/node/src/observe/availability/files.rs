@@ -14,8 +14,11 @@ use super::{
 };
 use crate::base::{Base, ticks::Ticks};
 
-/// Interval of the writes. On a single computer, this much time before a power loss is unknown.
+/// Interval of the writes while agents change their state.
 const INTERVAL: Duration = Duration::from_mins(1);
+/// Intervals between two writes at rest, since a durable write costs the disk about 25 kB. On a
+/// single computer, this much time before a power loss is unknown.
+const RESTING_INTERVALS: u32 = 5;
 
 /// Saves the history when the task ends, also if it is cancelled.
 struct FinalSave(Availability);
@@ -30,7 +33,18 @@ impl Drop for FinalSave {
 pub(super) async fn run(base: Base, availability: Availability) {
     let _final_save = FinalSave(availability.clone());
     let mut ticks = Ticks::new(INTERVAL, &base.inputs);
+    let mut saved_entries = 0;
+    let mut unsaved_intervals = 0;
+
     while ticks.next().await {
+        let entries = availability.state.lock().history.entry_count();
+        unsaved_intervals += 1;
+        if entries == saved_entries && unsaved_intervals < RESTING_INTERVALS {
+            continue;
+        }
+        saved_entries = entries;
+        unsaved_intervals = 0;
+
         let Ok(trusted_time) = base.requests.read(Node::trusted_time).await else { return };
 
         let Availability { folder, state, .. } = availability.clone();

@@ -201,6 +201,12 @@ impl UptimeHistory {
         whole
     }
 
+    /// Returns the number of intervals and notes, which stays the same while no agent changes.
+    pub(super) fn entry_count(&self) -> usize {
+        let tracks = self.days.values().flat_map(|day| day.tracks.values());
+        tracks.map(|track| track.intervals.len() + track.notes.len()).sum()
+    }
+
     /// Returns a hash of each day.
     pub(super) fn digests(&mut self) -> BTreeMap<u64, Digest> {
         let mut digests = BTreeMap::new();

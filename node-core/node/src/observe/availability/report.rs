@@ -183,6 +183,7 @@ fn without_flicker(intervals: Vec<Interval>) -> Vec<Interval> {
     let mut kept: Vec<Interval> = Vec::new();
     for interval in intervals {
         if is_down(&interval)
+            && kept.last().is_some_and(is_up)
             && let Some(index) = kept.iter().rposition(|earlier| !is_up(earlier))
             && let Some(earlier) = kept.get_mut(index)
             && is_down(earlier)
