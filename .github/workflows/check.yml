@@ -36,4 +36,4 @@ jobs:
       - uses: ./.github/actions/setup
       - run: >-
           cargo xtask cross ${{ matrix.system }} test --no-fail-fast --lib
-          -p covey-cli -p covey-content -p covey-host -p covey-os
+          -p covey-cli -p covey-blobs -p covey-runner -p covey-os

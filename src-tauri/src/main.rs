@@ -27,7 +27,7 @@ use covey_node::base::desktop;
 
 fn main() -> ExitCode {
     // The same executable also serves as the guard of agents.
-    if let Some(code) = covey_host::guard_main() {
+    if let Some(code) = covey_runner::guard_main() {
         return code;
     }
     let arguments = Arguments::read();

@@ -13,7 +13,7 @@ use covey_cluster::{
     api::{NewTaskRequest, NodeId, TaskPhase, TaskPriority},
     clerk, eventually, submit_tasks, task_for,
 };
-use covey_sim::rng::SimRng;
+use covey_simulator::rng::SimRng;
 use serde_json::json;
 
 use crate::tasks::wait_for_all;

@@ -13,7 +13,7 @@ use covey_cluster::{
     api::{AgentView, DataHistory, ProblemKind, Wall},
     eventually, hold, processes_of,
 };
-use covey_sim::rng::SimRng;
+use covey_simulator::rng::SimRng;
 
 use crate::data::{Journal, Report};
 

@@ -1,4 +1,4 @@
-//! Histories of `covey_history` on real nodes, whose disks lose unsynced writes with their power.
+//! Histories of `covey_history_checker` on real nodes, whose disks lose unsynced writes with their power.
 
 mod commands;
 mod driver;
@@ -18,7 +18,7 @@ use std::{
 };
 
 use covey_cluster::{Lan, require_root};
-use covey_history::{Action, Agent, Command, Event, History, Home, Rule, Step, Target};
+use covey_history_checker::{Action, Agent, Command, Event, History, Home, Rule, Step, Target};
 
 use self::driver::RealHome;
 
@@ -82,7 +82,7 @@ fn missing_sync_of_snapshots_is_detected() {
     let history = outage_with_a_lost_disk();
     let Some(mut home) = RealHome::new(&history.home, 1, Some(&library)) else { return };
 
-    let failure = covey_history::run(&history, &mut home).unwrap_err();
+    let failure = covey_history_checker::run(&history, &mut home).unwrap_err();
 
     println!("{failure}");
     // An agent may also refuse to start from a damaged snapshot.
@@ -93,7 +93,7 @@ fn missing_sync_of_snapshots_is_detected() {
 fn check(history: &History, seed: u64) {
     let Some(mut home) = RealHome::new(&history.home, seed, None) else { return };
 
-    let result = covey_history::run(history, &mut home);
+    let result = covey_history_checker::run(history, &mut home);
 
     let damage = home.workload.damage();
     match result {

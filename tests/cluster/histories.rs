@@ -17,7 +17,7 @@ use covey_cluster::{
     },
     eventually, get_counter, get_variable, hold, named, rounds, set_variable,
 };
-use covey_sim::{
+use covey_simulator::{
     linear::{CounterOp, History, LockOp, LockRet, OpResult, Operation, VariableOp, VariableRet},
     rng::SimRng,
 };

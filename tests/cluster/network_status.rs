@@ -6,7 +6,7 @@ use covey_cluster::{
     api::{CheckKind, CheckView, ProblemKind, ReadCounter, ReplicationScope, Subject, Verdict},
     eventually, get_counter, rounds_or,
 };
-use covey_sim::rng::SimRng;
+use covey_simulator::rng::SimRng;
 
 /// All traffic between members passes these ports, in both directions.
 const FABRIC_RULES: [&str; 2] = ["tcp dport 4101", "tcp sport 4101"];

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, CommandOutcome};
-use covey_sim::{World, invariant::Violation};
+use covey_node_logic::{Command, CommandOutcome};
+use covey_simulator::{World, invariant::Violation};
 use covey_types::{Epoch, Name};
 
 use crate::harness::{each_seed, name, run_agent, settle, setup};
@@ -97,7 +97,7 @@ fn restart_under_a_later_epoch(
     ask(world, index, Command::StopAgent { name: agent.clone() });
     settle(world, Duration::from_secs(10))?;
     assert_eq!(world.instances(agent), [], "a later write of n{index} wins");
-    ask(world, index, covey_sim::workload::start(agent.clone(), true));
+    ask(world, index, covey_simulator::workload::start(agent.clone(), true));
     settle(world, Duration::from_secs(10))?;
     assert!(epoch(world, agent) > old_epoch);
     Ok(())

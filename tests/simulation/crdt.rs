@@ -2,20 +2,20 @@
 
 use std::time::Duration;
 
-use covey_core::{
+use covey_cluster_logic::coordination::{CoordinationError, MergeStrategy, VariableTerms};
+use covey_node_logic::{
     Command, CommandError, CommandOutcome,
     crdt::{CrdtCommand, CrdtScope, VariableCommand},
     outbox::CrdtOutcome,
     records::MergeTerms,
 };
-use covey_sim::{
+use covey_simulator::{
     Setup, World,
     fault::{Fault, Faults},
     invariant::Violation,
     network::LinkQuality,
     planted::Planted,
 };
-use covey_state::coordination::{CoordinationError, MergeStrategy, VariableTerms};
 use covey_types::{Ticket, scope::ReplicationScope};
 
 use crate::harness::{each_seed, first_failure, name, settle, setup};
@@ -162,7 +162,7 @@ fn variable_that_was_removed_during_a_split_does_not_come_back() {
         settle(&mut world, SETTLE_TIMEOUT)?;
 
         let read_variable =
-            |node: &covey_core::Node| node.crdt_variable(&name("mode"), CrdtScope::Global);
+            |node: &covey_node_logic::Node| node.crdt_variable(&name("mode"), CrdtScope::Global);
         match world.live().find_map(|(_, process)| read_variable(&process.node)) {
             None => Ok(()),
             variable => Err(Violation::new("removed", format!("{variable:?}"))),

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use covey_core::{
+use covey_node_logic::{
     Command,
     problems::{Operation, ProblemKind},
 };
-use covey_sim::{World, invariant::Violation, workload};
+use covey_simulator::{World, invariant::Violation, workload};
 use covey_types::{
     Name,
     agent::{AgentSpec, DataFolder, PartitionClass, Program, ProgramPolicy, Runtime},

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_sim::{
+use covey_simulator::{
     World,
     fault::{Fault, Faults},
     network::LinkQuality,

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::CommandError;
-use covey_sim::{World, workload};
+use covey_node_logic::CommandError;
+use covey_simulator::{World, workload};
 
 use crate::harness::{name, settle, setup};
 

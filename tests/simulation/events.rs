@@ -2,8 +2,10 @@
 
 use std::{sync::Arc, time::Duration};
 
-use covey_core::{Command, CommandError, CommandOutcome, event_store::Retention, outbox::Receipt};
-use covey_sim::{
+use covey_node_logic::{
+    Command, CommandError, CommandOutcome, event_store::Retention, outbox::Receipt,
+};
+use covey_simulator::{
     Setup, World,
     fault::{Fault, Faults},
     invariant::{self, Violation},

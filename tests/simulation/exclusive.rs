@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, CommandError};
-use covey_sim::{World, invariant::Violation, rng::SimRng, workload};
+use covey_node_logic::{Command, CommandError};
+use covey_simulator::{World, invariant::Violation, rng::SimRng, workload};
 use covey_types::{
     Name,
     agent::{AgentSpec, PartitionClass},

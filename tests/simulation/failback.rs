@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, records::StartFailure};
-use covey_sim::{World, workload, world::Gateway};
+use covey_node_logic::{Command, records::StartFailure};
+use covey_simulator::{World, workload, world::Gateway};
 use covey_types::Name;
 
 use crate::{

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::Command;
-use covey_sim::{
+use covey_node_logic::Command;
+use covey_simulator::{
     World,
     fault::{Fault, Faults},
     invariant::Violation,

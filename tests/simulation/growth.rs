@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use covey_core::Command;
-use covey_sim::{World, trace::Trace, workload};
-use covey_state::{
+use covey_cluster_logic::{
     balancer::{
         AttemptEnd, NewTask, Settlement, TaskAssignment, TaskCommand, TaskPayload, TaskValue,
     },
     cluster_state::{ClusterState, ProposalEntry},
     request_key::{IdempotencyKey, RequestKey},
 };
+use covey_node_logic::Command;
+use covey_simulator::{World, trace::Trace, workload};
 use covey_types::{
     NodeId, Wall,
     agent::{PartitionClass, TaskPriority},

@@ -10,8 +10,8 @@ use std::{
     time::Duration,
 };
 
-use covey_core::{Command, CommandOutcome};
-use covey_sim::{
+use covey_node_logic::{Command, CommandOutcome};
+use covey_simulator::{
     Setup, World,
     invariant::{self, Invariant, Violation},
     workload,
@@ -30,7 +30,7 @@ pub(crate) fn each_seed(
     if let Some((seed, reason)) = find_failure(seeds, sample_span(), test) {
         panic!(
             "seed {seed}: {reason}\nreplay: COVEY_SEED={seed} cargo test \
-             -p covey-sim --test simulation {topic}"
+             -p covey-simulator --test simulation {topic}"
         );
     }
 }

@@ -1,4 +1,4 @@
-//! Random histories of a home cluster, which the model of `covey-history` judges.
+//! Random histories of a home cluster, which the model of `covey-history-checker` judges.
 
 mod driver;
 mod operation;
@@ -6,8 +6,8 @@ mod regressions;
 
 use std::{collections::BTreeMap, ops::Range, sync::Mutex};
 
-use covey_history::{History, shrink};
-use covey_sim::invariant::Violation;
+use covey_history_checker::{History, shrink};
+use covey_simulator::invariant::Violation;
 
 use self::driver::SimulatedHome;
 use crate::harness::{each_seed, run_seed};
@@ -41,7 +41,7 @@ fn check_seeds(topic: &str, seeds: Range<u64>, generate: fn(u64) -> History) {
     }
     assert!(
         reports.is_empty(),
-        "{}\nreplay: COVEY_SEED=N cargo test -p covey-sim --test simulation {topic}",
+        "{}\nreplay: COVEY_SEED=N cargo test -p covey-simulator --test simulation {topic}",
         reports.join("\n\n")
     );
 }
@@ -57,7 +57,8 @@ fn sample_of_histories_loses_nothing() {
 /// Runs a history in the world of a seed, and returns the report of a violation or a panic.
 fn run(seed: u64, history: &History) -> Result<(), String> {
     run_seed(seed, |seed| {
-        let result = covey_history::run(history, &mut SimulatedHome::new(seed, &history.home));
+        let result =
+            covey_history_checker::run(history, &mut SimulatedHome::new(seed, &history.home));
         result.map(drop).map_err(|failure| Violation::new("history", failure.to_string()))
     })
 }

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::Command;
-use covey_sim::{
+use covey_node_logic::Command;
+use covey_simulator::{
     World,
     invariant::{Violation, converged, events, one_instance, one_winner},
     workload,

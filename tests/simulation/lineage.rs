@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, CommandOutcome, data::DataStatus, problems::ProblemKind};
-use covey_sim::World;
+use covey_node_logic::{Command, CommandOutcome, data::DataStatus, problems::ProblemKind};
+use covey_simulator::World;
 use covey_types::{
     Name,
     agent::{

@@ -6,7 +6,7 @@ mod secrets;
 
 use std::{sync::Arc, time::Duration};
 
-use covey_core::{
+use covey_node_logic::{
     Command, CommandOutcome, Input, Node,
     gossip::signature::sign,
     message::{GossipDelta, Message, Publication, ShardDelta, SyncMessage},
@@ -16,7 +16,7 @@ use covey_core::{
         SharedWrite,
     },
 };
-use covey_sim::{World, workload};
+use covey_simulator::{World, workload};
 use covey_types::{
     Incarnation, Name, NodeId, Wall,
     agent::{AgentSpec, DataSetId, Intent, PartitionClass, Program, ProgramPolicy, Runtime},

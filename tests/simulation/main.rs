@@ -1,6 +1,6 @@
 //! Simulation tests: whole clusters, derived from a seed.
 //!
-//! A failure prints its seed. `COVEY_SEED=7 cargo test -p covey-sim --test simulation faults` runs
+//! A failure prints its seed. `COVEY_SEED=7 cargo test -p covey-simulator --test simulation faults` runs
 //! only that seed, and `COVEY_TRACE=1` logs all inputs and effects of every node.
 //! `COVEY_SEED=1000..9000` runs further seeds than the default.
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_sim::{World, invariant::Violation, rng::SimRng, workload};
+use covey_simulator::{World, invariant::Violation, rng::SimRng, workload};
 use covey_types::{
     Name,
     agent::{AgentSpec, PartitionClass},

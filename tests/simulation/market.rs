@@ -9,7 +9,7 @@ mod planted;
 mod traders;
 mod world;
 
-use covey_sim::invariant::Violation;
+use covey_simulator::invariant::Violation;
 
 use crate::harness::each_seed;
 use world::{FaultRates, KINDS, MarketWorld};

@@ -7,8 +7,10 @@ mod sleep;
 
 use std::{collections::BTreeMap, fmt::Debug, time::Duration};
 
-use covey_core::{Command, CommandError, CommandOutcome, node::NodeState, problems::ProblemKind};
-use covey_sim::{World, invariant::Violation, workload};
+use covey_node_logic::{
+    Command, CommandError, CommandOutcome, node::NodeState, problems::ProblemKind,
+};
+use covey_simulator::{World, invariant::Violation, workload};
 use covey_types::{certificate::Role, event::EventKind};
 
 use crate::harness::{each_seed, name, run_agent, settle, setup};

@@ -5,7 +5,7 @@
 mod tests {
     use std::time::Duration;
 
-    use covey_sim::{Setup, World};
+    use covey_simulator::{Setup, World};
     use peak_alloc::PeakAlloc;
 
     #[global_allocator]

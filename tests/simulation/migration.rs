@@ -2,14 +2,14 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_core::{
+use covey_node_logic::{
     Command, CommandError, CommandOutcome,
     migration::{ImmovableAgents, MoveState, Rebalance, RebalancePreview},
     node::NodeState,
     outbox::NameError,
     records::ForwardingRecord,
 };
-use covey_sim::{
+use covey_simulator::{
     World,
     fault::{Fault, Faults},
     host::{InstanceState, count_of},

@@ -5,8 +5,8 @@ use std::{
     time::Duration,
 };
 
-use covey_core::{Command, CommandError, CommandOutcome, registry::NameCommand};
-use covey_sim::{
+use covey_node_logic::{Command, CommandError, CommandOutcome, registry::NameCommand};
+use covey_simulator::{
     World,
     invariant::{self, Violation, one_holder},
     planted::Planted,

@@ -2,12 +2,12 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use covey_core::{
+use covey_node_logic::{
     Command, CommandError, CommandOutcome,
     outbox::{NameError, NameOutcome},
     registry::{ChangeKind, NameCommand, NameQuery, NameTerm},
 };
-use covey_sim::{
+use covey_simulator::{
     World,
     invariant::{self, Violation},
     workload,

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use covey_core::{
+use covey_node_logic::{
     Command, CommandOutcome,
     problems::{Operation, ProblemKind},
 };
-use covey_sim::World;
+use covey_simulator::World;
 use covey_types::{
     Name, NodeId,
     agent::{

@@ -2,8 +2,10 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, CommandError, CommandOutcome, message::Refusal, records::InviteKey};
-use covey_sim::{World, workload};
+use covey_node_logic::{
+    Command, CommandError, CommandOutcome, message::Refusal, records::InviteKey,
+};
+use covey_simulator::{World, workload};
 use covey_types::certificate::Role;
 
 use crate::harness::{name, setup, start_agent};
@@ -255,7 +257,7 @@ fn member_admitted_by_an_admin_is_known_to_all() {
 fn pairing_succeeds_over_a_bad_radio_link() {
     for seed in 0..50 {
         let (mut world, request) = world_with_join_request(seed);
-        world.network.link_quality = covey_sim::network::LinkQuality::STORM;
+        world.network.link_quality = covey_simulator::network::LinkQuality::STORM;
 
         world.command(0, Command::Accept { node: request.node, role: Role::Operator });
 

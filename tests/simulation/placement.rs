@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_core::{Command, CommandError, CommandOutcome};
-use covey_sim::{
+use covey_node_logic::{Command, CommandError, CommandOutcome};
+use covey_simulator::{
     World,
     invariant::{self, Violation},
     rng::SimRng,
@@ -395,7 +395,7 @@ fn list_is_whole_while_a_member_is_out_of_reach() {
     let node = world.node(0).unwrap();
     assert_eq!(node.agents().len(), 9);
     let suspect = world.node_view(0, 2).unwrap();
-    assert_eq!(suspect.state, covey_core::node::NodeState::Suspect);
+    assert_eq!(suspect.state, covey_node_logic::node::NodeState::Suspect);
     assert_eq!(node.agents().iter().filter(|view| view.node == Some(suspect.id)).count(), 3);
 }
 

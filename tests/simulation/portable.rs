@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use covey_core::{
+use covey_node_logic::{
     Command, CommandError, CommandOutcome, Input, migration::HandOverReason, node::NodeState,
     problems::ProblemKind,
 };
-use covey_sim::{World, workload};
+use covey_simulator::{World, workload};
 use covey_types::{
     Name,
     agent::{

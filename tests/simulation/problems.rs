@@ -5,11 +5,11 @@ mod home;
 
 use std::time::Duration;
 
-use covey_core::{
+use covey_node_logic::{
     Command,
     problems::{ProblemCommand, ProblemKind},
 };
-use covey_sim::workload;
+use covey_simulator::workload;
 use covey_types::agent::{AgentSpec, DataFolder, Program, Runtime};
 
 use self::home::Home;

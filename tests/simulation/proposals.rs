@@ -2,8 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_sim::rng::SimRng;
-use covey_state::{
+use covey_cluster_logic::{
     balancer::{
         AttemptEnd, JobStarts, NewTask, OverlayTasks, Settlement, Task, TaskAssignment,
         TaskCommand, TaskPayload, TaskValue,
@@ -15,6 +14,7 @@ use covey_state::{
     settings::SettingsCommand,
     workflows::{StepPlan, WorkflowCommand, WorkflowPlan},
 };
+use covey_simulator::rng::SimRng;
 use covey_types::{
     ClusterId, ContentId, Credits, Name, NodeId, Wall,
     account::Account,

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::{CommandError, CommandOutcome};
-use covey_sim::{
+use covey_node_logic::{CommandError, CommandOutcome};
+use covey_simulator::{
     World,
     invariant::{self, Violation},
     workload,
@@ -81,7 +81,7 @@ fn name_of_another_node_is_refused_until_it_is_released() {
     let owner = world.id(0);
     let refusal = CommandError::NameTaken { name: name.clone(), owner };
     assert_eq!(reply, Some(Ok(CommandOutcome::Names(vec![Err(refusal)]))));
-    world.ask(0, covey_core::Command::Deregister { names: vec![name.clone()] });
+    world.ask(0, covey_node_logic::Command::Deregister { names: vec![name.clone()] });
     world.run_for(Duration::from_secs(1));
     claim(&mut world, 1, &name).unwrap();
     world.run_for(Duration::from_secs(1));

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, node::NodeState};
-use covey_sim::World;
+use covey_node_logic::{Command, node::NodeState};
+use covey_simulator::World;
 use covey_types::certificate::Role;
 
 use crate::{membership::failure, pairing::world_with_join_request, rolling};

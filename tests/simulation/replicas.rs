@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_core::{Command, CommandError, CommandOutcome};
-use covey_sim::{World, workload};
+use covey_node_logic::{Command, CommandError, CommandOutcome};
+use covey_simulator::{World, workload};
 use covey_types::{
     Name,
     agent::{AgentSpec, PlacementStrategy, SpecError},

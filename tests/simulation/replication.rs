@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use covey_core::{
+use covey_node_logic::{
     Command, CommandOutcome,
     gossip::shard::Shard,
     records::{NodeRecord, NodeRecordKey},
 };
-use covey_sim::{
+use covey_simulator::{
     Setup, World,
     fault::{Fault, Faults},
     invariant::{self, Violation},

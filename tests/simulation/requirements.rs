@@ -2,8 +2,8 @@
 
 use std::{slice, time::Duration};
 
-use covey_core::{Command, Input, node::FailoverTargetView, problems::ProblemKind};
-use covey_sim::{World, workload};
+use covey_node_logic::{Command, Input, node::FailoverTargetView, problems::ProblemKind};
+use covey_simulator::{World, workload};
 use covey_types::{
     Name,
     agent::{AgentSpec, DataFolder, Program, Runtime},

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, CommandOutcome};
-use covey_sim::{World, invariant::Violation};
+use covey_node_logic::{Command, CommandOutcome};
+use covey_simulator::{World, invariant::Violation};
 use covey_types::event::EventKind;
 
 use crate::harness::{each_seed, name, run_agent, settle, setup};
@@ -104,7 +104,7 @@ fn clock_that_was_ahead_and_is_set_right_harms_nobody_after_a_restart() {
     each_seed("restart::clock_that", 0..1_000, |seed| {
         let mut world = World::cluster(setup(seed, 3));
         world.jump_clock(2, 3_600_000);
-        world.ask(2, covey_sim::workload::start(name("ahead"), false));
+        world.ask(2, covey_simulator::workload::start(name("ahead"), false));
         world.run_for(Duration::from_secs(2));
         world.kill(2);
         world.jump_clock(2, -3_600_000);

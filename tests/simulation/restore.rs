@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, data::ReplacementProgress, problems::ProblemKind};
-use covey_sim::{World, invariant::Violation};
+use covey_node_logic::{Command, data::ReplacementProgress, problems::ProblemKind};
+use covey_simulator::{World, invariant::Violation};
 use covey_types::{
     Name,
     agent::{PartitionClass, ProgramPolicy},

@@ -2,13 +2,13 @@
 
 use std::{slice, time::Duration};
 
-use covey_core::{
+use covey_node_logic::{
     Command, Input,
     migration::HandOverReason,
     node::AgentHealth,
     problems::{Operation, ProblemKind},
 };
-use covey_sim::{World, workload};
+use covey_simulator::{World, workload};
 use covey_types::{
     Name,
     agent::{AgentSpec, DataFolder, Program, Runtime},

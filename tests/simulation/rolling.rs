@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_core::Command;
-use covey_sim::{World, invariant::Violation, network::LinkQuality, workload};
+use covey_node_logic::Command;
+use covey_simulator::{World, invariant::Violation, network::LinkQuality, workload};
 use covey_types::{
     Name,
     agent::{AgentSpec, Handoff},

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use covey_core::{
+use covey_cluster_logic::balancer::NewTask;
+use covey_node_logic::{
     Command, CommandOutcome,
     outbox::CommandError,
     problems::ProblemKind,
     records::{SharedKey, SharedValue},
     secrets::SecretView,
 };
-use covey_sim::World;
-use covey_state::balancer::NewTask;
+use covey_simulator::World;
 use covey_types::{
     Name,
     agent::{AgentSpec, Program, ProgramPolicy, Runtime},

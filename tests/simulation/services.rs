@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::Command;
-use covey_sim::{World, invariant::Violation, workload};
+use covey_node_logic::Command;
+use covey_simulator::{World, invariant::Violation, workload};
 use covey_types::{
     Name,
     agent::{AgentSpec, Port, Program, Runtime},

@@ -7,11 +7,11 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use covey_sim::{invariant::Violation, rng::SimRng};
-use covey_state::sessions::{
+use covey_cluster_logic::sessions::{
     JournalEvent, ParticipantAnswer, ParticipantResponse, ParticipantState, Session,
     SessionCommand, SessionContext, SessionEnd, SessionPlan, Sessions,
 };
+use covey_simulator::{invariant::Violation, rng::SimRng};
 use covey_types::{Epoch, Name, NodeId, Wall, event::EventKind};
 use serde_json::{Value, json};
 

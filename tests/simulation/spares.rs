@@ -2,8 +2,8 @@
 
 use std::{slice, time::Duration};
 
-use covey_core::{Command, outbox::Route};
-use covey_sim::{World, workload, world::Gateway};
+use covey_node_logic::{Command, outbox::Route};
+use covey_simulator::{World, workload, world::Gateway};
 use covey_types::{
     Epoch, Name,
     agent::{AgentSpec, Port, Program, Runtime},

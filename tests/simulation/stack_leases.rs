@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use covey_core::{
+use covey_node_logic::{
     Command, Input,
     records::{ImageFinding, ImagePresence},
     supervision::DetachReason,
 };
-use covey_sim::{World, invariant::Violation};
+use covey_simulator::{World, invariant::Violation};
 use covey_types::{
     Name,
     agent::{DataFolder, LeaseTimes, Project, ProjectService},

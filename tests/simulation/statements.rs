@@ -2,8 +2,8 @@
 
 use std::{slice, time::Duration};
 
-use covey_core::{Command, Input, problems::Operation};
-use covey_sim::World;
+use covey_node_logic::{Command, Input, problems::Operation};
+use covey_simulator::World;
 use covey_types::{
     Name,
     agent::{AgentSpec, Dependency, OnLoss, PartitionClass, Runtime},

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, node::AgentHealth, problems::ProblemKind};
-use covey_sim::world::Gateway;
+use covey_node_logic::{Command, node::AgentHealth, problems::ProblemKind};
+use covey_simulator::world::Gateway;
 use covey_types::{
     Name,
     event::{EventKind, MoveCause},

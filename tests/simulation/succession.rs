@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use covey_core::{
+use covey_node_logic::{
     Command,
     outbox::{CommandError, CommandOutcome, SuccessionError},
 };
-use covey_sim::{World, invariant::converged};
+use covey_simulator::{World, invariant::converged};
 use covey_types::certificate::Role;
 
 use crate::harness::{each_seed, name, run_agent, settle_to, setup};

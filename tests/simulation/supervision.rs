@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, CommandOutcome, Input};
-use covey_sim::{World, invariant, workload};
+use covey_node_logic::{Command, CommandOutcome, Input};
+use covey_simulator::{World, invariant, workload};
 use covey_types::{
     Name,
     agent::{

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, Input, supervision::Loss};
-use covey_sim::{World, workload, world::Gateway};
+use covey_node_logic::{Command, Input, supervision::Loss};
+use covey_simulator::{World, workload, world::Gateway};
 use covey_types::{
     Name,
     agent::{AgentSpec, DataFolder, PartitionClass, Program, Runtime},

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, CommandOutcome, node::SpecVersionState, problems::ProblemKind};
-use covey_sim::{World, invariant::Violation, workload};
+use covey_node_logic::{Command, CommandOutcome, node::SpecVersionState, problems::ProblemKind};
+use covey_simulator::{World, invariant::Violation, workload};
 use covey_types::{
     Name,
     agent::{AgentSpec, DataFolder, Port, Program, ProgramPolicy, ProjectService, Runtime},

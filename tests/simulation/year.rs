@@ -6,8 +6,10 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use covey_core::{Command, Input, Node, migration::HandOverReason};
-use covey_sim::{World, invariant::Violation, rng::SimRng, trace::Trace, workload, world::Gateway};
+use covey_node_logic::{Command, Input, Node, migration::HandOverReason};
+use covey_simulator::{
+    World, invariant::Violation, rng::SimRng, trace::Trace, workload, world::Gateway,
+};
 use covey_types::{Name, agent::PartitionClass, network::NetworkId};
 
 use crate::{

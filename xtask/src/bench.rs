@@ -65,5 +65,8 @@ fn install_peers() -> Result<PathBuf, Failure> {
 /// Simulates clusters of ten to a thousand nodes.
 fn measure_scale(arguments: &[String]) -> Result<(), Failure> {
     let json: Vec<&String> = arguments.iter().filter(|argument| *argument == "--json").collect();
-    cargo().words("run --release -p covey-sim --bin covey-scale --").args(&json).run_redirected()
+    cargo()
+        .words("run --release -p covey-simulator --bin covey-scale --")
+        .args(&json)
+        .run_redirected()
 }

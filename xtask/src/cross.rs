@@ -17,7 +17,7 @@ const USAGE: &str = "cargo xtask cross windows | linux-arm64 | macos [CARGO ARGU
 
 /// Packages of `covey` and of its host, as arguments of cargo. Commands that select at least these
 /// packages share the compiled dependencies.
-pub(crate) const PACKAGES: &str = "-p covey-cli -p covey-host";
+pub(crate) const PACKAGES: &str = "-p covey-cli -p covey-runner";
 
 /// Shortens debug builds, whose programs run only in emulators.
 const CHEAP_PROFILE: &str = "--config profile.dev.incremental=false \

@@ -175,7 +175,7 @@ mod tests {
 
     #[test]
     fn only_parsers_in_the_program_are_instrumented() {
-        assert!(is_instrumented(&words("--crate-name covey_core --target a")));
+        assert!(is_instrumented(&words("--crate-name covey_node_logic --target a")));
         assert!(!is_instrumented(&words("--crate-name serde_json")));
         assert!(!is_instrumented(&words("--crate-name blake3 --target a")));
     }

@@ -66,7 +66,7 @@ fn link_statically(folder: &Path) -> Result<PathBuf, Failure> {
     let programs = files::empty_folder(folder.join("static"))?;
     let dependencies = places::target().join("debug/deps");
     let mut flags = vec![format!("-Ldependency={}", dependencies.display())];
-    for name in ["covey_cli", "covey_host"] {
+    for name in ["covey_cli", "covey_runner"] {
         // Only the metadata is reported under its name with a hash, which the library shares.
         let start = format!("/lib{name}-");
         let stem = messages
@@ -78,7 +78,7 @@ fn link_statically(folder: &Path) -> Result<PathBuf, Failure> {
     }
     for (name, inputs) in [
         ("covey", "node-core/cli/src/main.rs -Clink-arg=node-core/cli/static_resolver.c"),
-        ("covey-guard", "node-core/host/src/bin/covey-guard.rs"),
+        ("covey-guard", "node-core/runner/src/bin/covey-guard.rs"),
     ] {
         let call = cmd("rustc").words("--edition=2024 -Cstrip=symbols").arg(headless::STATIC_FLAG);
         call.args(&flags).words(inputs).arg("-o").arg(programs.join(name)).run()?;

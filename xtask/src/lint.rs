@@ -109,13 +109,13 @@ const IMPURE: &[&str] = &[
 ];
 
 fn purity(_: Depth) -> Result<(), Failure> {
-    let call = cargo().words("tree -p covey-core -e normal --prefix none");
+    let call = cargo().words("tree -p covey-node-logic -e normal --prefix none");
     print_line(&format!("  $ {}", call.line()));
     let tree = call.read()?;
     let lines: Vec<String> = tree
         .lines()
         .filter(|line| line.split(' ').next().is_some_and(|name| IMPURE.contains(&name)))
-        .map(|line| format!("covey-core depends on {line}"))
+        .map(|line| format!("covey-node-logic depends on {line}"))
         .collect();
     if lines.is_empty() { Ok(()) } else { Err(Failure::Findings { check: "purity", lines }) }
 }

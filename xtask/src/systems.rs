@@ -11,7 +11,7 @@ use crate::{
 };
 
 /// Crates that touch processes and files. Their unit tests run in the emulators.
-const TESTED_PACKAGES: &str = "-p covey-os -p covey-host -p covey-content -p covey-store";
+const TESTED_PACKAGES: &str = "-p covey-os -p covey-runner -p covey-blobs -p covey-database";
 
 /// Unit tests that fail under Wine, each as a part of its name and the reason. Tests of features
 /// that only Unix has are not compiled for Windows.

@@ -110,8 +110,8 @@ fn build() -> Result<&'static Binaries, Failure> {
 /// Lists the tests of crates that perform no I/O.
 fn pure_tests(depth: Depth, folders: &[&str]) -> Result<Vec<Job>, Failure> {
     let call = cargo()
-        .words("test --no-run -p xtask -p covey-sim -p covey-history")
-        .words("-p covey-types -p covey-state -p covey-core");
+        .words("test --no-run -p xtask -p covey-simulator -p covey-history-checker")
+        .words("-p covey-types -p covey-cluster-logic -p covey-node-logic");
     let binaries = match depth {
         Depth::Quick => &Binaries::build(call)?,
         Depth::Standard => build()?,
@@ -123,13 +123,13 @@ fn pure_tests(depth: Depth, folders: &[&str]) -> Result<Vec<Job>, Failure> {
 }
 
 fn logic(depth: Depth) -> Result<Vec<Job>, Failure> {
-    let folders = ["xtask", "node-core/types", "node-core/state", "node-core/core"];
+    let folders = ["xtask", "node-core/types", "node-core/cluster-logic", "node-core/node-logic"];
     plan::LOGIC.apply(pure_tests(depth, &folders)?, depth)
 }
 
 fn simulation(depth: Depth) -> Result<Vec<Job>, Failure> {
-    let mut jobs =
-        plan::SIMULATION.apply(pure_tests(depth, &["tests/support", "tests/history"])?, depth)?;
+    let mut jobs = plan::SIMULATION
+        .apply(pure_tests(depth, &["tests/simulator", "tests/history-checker"])?, depth)?;
 
     if depth == Depth::Deep {
         let scale = cmd(&places::program("covey-scale").to_string_lossy()).arg("30x300");
@@ -143,9 +143,9 @@ fn node(depth: Depth) -> Result<Vec<Job>, Failure> {
         "node-core/raft",
         "node-core/node",
         "node-core/net",
-        "node-core/store",
-        "node-core/content",
-        "node-core/host",
+        "node-core/database",
+        "node-core/blobs",
+        "node-core/runner",
         "node-core/import",
         "node-core/os",
     ];

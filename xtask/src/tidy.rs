@@ -58,8 +58,8 @@ mod tests {
     #[test]
     fn crates_without_io_have_the_same_bans() {
         let types = include_str!("../../node-core/types/clippy.toml");
-        let state = include_str!("../../node-core/state/clippy.toml");
-        let core = include_str!("../../node-core/core/clippy.toml");
+        let state = include_str!("../../node-core/cluster-logic/clippy.toml");
+        let core = include_str!("../../node-core/node-logic/clippy.toml");
 
         assert!(types == state && state == core, "their clippy.toml differ");
     }

@@ -25,7 +25,7 @@ const ADDITIONS: [(&str, &str, &str); 14] = [
         EventKind::NodeStarted { version } =>",
     ),
     (
-        "node-core/core/src/node/machine/start.rs",
+        "node-core/node-logic/src/node/machine/start.rs",
         "        self.out.event(EventKind::NodeStarted {",
         "        self.out.event(EventKind::TideTurned { metres: 7 });
         self.out.event(EventKind::NodeStarted {",
@@ -42,35 +42,35 @@ const ADDITIONS: [(&str, &str, &str); 14] = [
         "            secrets: Vec::new(),\n            skills: Vec::new(),\n",
     ),
     (
-        "node-core/core/src/node/queries.rs",
+        "node-core/node-logic/src/node/queries.rs",
         "capabilities: spec.capabilities.clone(),",
         "capabilities: [&*spec.capabilities, &*spec.skills].concat(),",
     ),
     // New message to each connected peer.
     (
-        "node-core/core/src/message.rs",
+        "node-core/node-logic/src/message.rs",
         "    Events(EventSync),\n",
         "    Events(EventSync),\n    Tide(u32),\n",
     ),
     (
-        "node-core/core/src/message.rs",
+        "node-core/node-logic/src/message.rs",
         "Self::Detector(_) | Self::Events(_) =>",
         "Self::Detector(_) | Self::Events(_) | Self::Tide(_) =>",
     ),
     (
-        "node-core/core/src/node/machine.rs",
+        "node-core/node-logic/src/node/machine.rs",
         "            Message::Events(sync) =>",
         "            Message::Tide(_) => {}\n            Message::Events(sync) =>",
     ),
     (
-        "node-core/core/src/node/machine.rs",
+        "node-core/node-logic/src/node/machine.rs",
         "            self.events.on_connected(peer);\n",
         "            self.events.on_connected(peer);
             self.out.effect(Effect::Send { to: peer, message: Message::Tide(7) });\n",
     ),
     // Next format of the stores.
     (
-        "node-core/store/src/schema.rs",
+        "node-core/database/src/schema.rs",
         "];\n\n/// Format that this version writes.",
         "\"ALTER TABLE node ADD COLUMN tide INTEGER\"];\n\n/// Format that this version writes.",
     ),

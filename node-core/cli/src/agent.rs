@@ -18,13 +18,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_core::{
-    node::{AgentHealth, AgentView, CandidateView, PlacementView},
-    problems::ProblemView,
-};
 use covey_node::control::{
     ExplainAgent, GetAgentSpec, GetStatus, ListAgents, PreviewAgent, RemoveAgent, ResumeAgent,
     StartAgent, Topic,
+};
+use covey_node_logic::{
+    node::{AgentHealth, AgentView, CandidateView, PlacementView},
+    problems::ProblemView,
 };
 use covey_os::clock;
 use covey_types::{

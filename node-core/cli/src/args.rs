@@ -6,8 +6,8 @@ use std::{
 };
 
 use clap::{Args, Command, Parser, Subcommand, ValueEnum};
-use covey_host::HostConfig;
 use covey_node::{StartOptions, base::options::OptionsError};
+use covey_runner::HostConfig;
 use covey_types::{Name, certificate::Role};
 
 use self::choices::{ROLES, choice};

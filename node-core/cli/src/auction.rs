@@ -4,6 +4,7 @@ pub(super) mod ledger;
 pub(super) mod reservation;
 mod tables;
 
+use covey_cluster_logic::economics::auction::{AuctionView, OfferTaken, commitment};
 use covey_node::{
     control::{
         AcceptPrice, BidInAuction, CancelAuction, CloseAuction, CommitBid, CreateAuction,
@@ -12,7 +13,6 @@ use covey_node::{
     decide::market::BidOpening,
 };
 use covey_os::entropy;
-use covey_state::economics::auction::{AuctionView, OfferTaken, commitment};
 use covey_types::{Credits, account::Account, ids::hex};
 
 use super::{

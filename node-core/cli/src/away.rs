@@ -3,8 +3,8 @@
 
 use std::slice;
 
-use covey_core::node::{NodeState, NodeView};
 use covey_node::control::{GetStatus, ListAgents, ListNodes};
+use covey_node_logic::node::{NodeState, NodeView};
 use covey_types::Name;
 
 use super::{CliError, CliResult, args::EverydayVerb, client::Client, out::Out};

@@ -15,7 +15,6 @@ use cap_std::{
     ambient_authority,
     fs::{Dir, OpenOptions},
 };
-use covey_host::HostConfig;
 use covey_node::{
     control::{
         ApiError, CommandRequest, Frame, FrameError, Token, Topic, TopicView, endpoint::Endpoint,
@@ -24,6 +23,7 @@ use covey_node::{
     endpoints::http::{StoredTree, streamed},
 };
 use covey_os::{entropy, task::TaskSet};
+use covey_runner::HostConfig;
 use covey_types::{Name, ids::hex};
 use futures::{SinkExt as _, StreamExt as _, TryStreamExt as _};
 use http_body_util::{BodyExt as _, LengthLimitError, Limited};

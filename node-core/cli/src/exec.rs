@@ -9,8 +9,8 @@ use std::{
     time::Duration,
 };
 
-use covey_host::JobStream;
 use covey_node::control::{CloseExec, InputOutcome, OpenExec, ReadExec, WriteExec};
+use covey_runner::JobStream;
 use covey_types::exec::{ExecInput, ExecOutput};
 use tokio::{sync::mpsc, task::spawn_blocking, time::timeout};
 

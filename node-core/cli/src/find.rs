@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use covey_core::node::NodeView;
 use covey_node::control::ListNodes;
+use covey_node_logic::node::NodeView;
 use covey_types::{NodeId, audience::Audience};
 
 use super::{CliError, CliResult, client::Client};

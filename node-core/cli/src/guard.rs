@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use covey_cluster_logic::guard::{BreakerPhase, GateView, GuardView, RateScope, RateView};
 use covey_node::control::{GetGuard, ResetGuard, ResetRate};
-use covey_state::guard::{BreakerPhase, GateView, GuardView, RateScope, RateView};
 
 use crate::{
     CliResult,

@@ -7,6 +7,7 @@ mod socket;
 
 use std::{path::Path, pin::pin, time::Duration};
 
+use covey_cluster_logic::balancer::{JobView, TaskPhase};
 use covey_node::{
     control::{
         CancelTasks, GetJob, JobReply, JobRequest, ListJobs, ListLeftovers, ListNodes, RunJobs,
@@ -14,7 +15,6 @@ use covey_node::{
     },
     work::maps::{Downloads, FetchPattern},
 };
-use covey_state::balancer::{JobView, TaskPhase};
 use covey_types::job::{JobExit, JobSpec};
 use tokio::time::sleep;
 

@@ -5,7 +5,7 @@ use std::process::ExitCode;
 fn main() -> ExitCode {
     // The same executable also serves as the guard of agents. This check must precede all other
     // setup.
-    if let Some(code) = covey_host::guard_main() {
+    if let Some(code) = covey_runner::guard_main() {
         return code;
     }
     covey_cli::main()

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use covey_core::monitor::{Metric, MetricUnit};
 use covey_node::control::{
     ComputerLoad, ExportMetrics, GetLoad, GetMetrics, GetMetricsNow, GetMetricsToken, ListMetrics,
     ListNodes, MetricsNow, MetricsRead, SeriesView, WorkloadKind,
 };
+use covey_node_logic::monitor::{Metric, MetricUnit};
 use covey_os::clock;
 use covey_types::{
     Name, NodeId, Wall,

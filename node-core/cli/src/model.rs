@@ -2,11 +2,13 @@
 
 mod key;
 
+use covey_cluster_logic::economics::reservation::{
+    ReservationPhase, ReservationTarget, ReservationView,
+};
 use covey_node::{
     control::{ChatMessage, ChatWithModel, ListModels, ModelCatalog, ModelRow},
     serve::models::{NameConflict, ServerPriority},
 };
-use covey_state::economics::reservation::{ReservationPhase, ReservationTarget, ReservationView};
 
 use super::{
     CliResult,

@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeMap, ops::ControlFlow, time::Duration};
 
-use covey_core::node::{AgentView, NodeState, NodeView};
 use covey_node::control::{DrainNode, EventQuery, FollowEvents, ListAgents, ListNodes, MoveAgent};
+use covey_node_logic::node::{AgentView, NodeState, NodeView};
 use covey_os::clock;
 use covey_types::{Name, NodeId, agent::AgentPhase, event::EventKind};
 use tokio::time::{Instant, sleep};

@@ -3,11 +3,11 @@
 mod group;
 mod watch;
 
-use covey_core::registry::{NameQuery, NameTerm, NameView};
 use covey_node::control::{
     ApiError, CountNames, Deregister, DeregisterMatching, ListNodes, Lookup, NameOutcomes,
     NameToRegister, Register, SetName, WaitForName,
 };
+use covey_node_logic::registry::{NameQuery, NameTerm, NameView};
 use covey_types::{Name, metadata::Metadata};
 
 use crate::{

@@ -12,13 +12,13 @@ mod versions;
 
 use std::time::Duration;
 
-use covey_core::{
-    node::{FailoverTargetView, FreezeView, NetworkView, NodeView, StatusView},
-    problems::{ProblemView, Remedy},
-};
 use covey_node::control::{
     GetStatus, LabelNode, ListNodes, ReadNodeLog, RenameNode, ReplaceToken, RevokeMember, SetHome,
     SetPortable, SetPrograms, SetRole, WakeNode, WhatIfLost,
+};
+use covey_node_logic::{
+    node::{FailoverTargetView, FreezeView, NetworkView, NodeView, StatusView},
+    problems::{ProblemView, Remedy},
 };
 use covey_os::clock;
 use covey_types::{agent::ProgramPolicy, certificate::Role};

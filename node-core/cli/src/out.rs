@@ -8,9 +8,9 @@ use std::{
     sync::atomic::{AtomicBool, Ordering},
 };
 
-use covey_host::JobStream;
+use covey_database::StoreError;
 use covey_node::{control::ErrorCode, driver::StartError};
-use covey_store::StoreError;
+use covey_runner::JobStream;
 use covey_types::ansi;
 use parking_lot::Mutex;
 use serde::Serialize;

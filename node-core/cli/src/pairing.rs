@@ -6,16 +6,16 @@ use std::{
     time::Duration,
 };
 
-use covey_core::{
-    node::NodeView,
-    pairing::{OwnRequestPhase, OwnRequestView, PairingView},
-};
 use covey_node::{
     base::invite::InviteLink,
     control::{
         Accept, ConfirmCode, Dial, GetJoinPlan, GetPairing, GetStatus, Invite, Join, LeaveCluster,
         ListNodes, Refuse, RequestJoin, RevokeInvite, Topic, Withdraw,
     },
+};
+use covey_node_logic::{
+    node::NodeView,
+    pairing::{OwnRequestPhase, OwnRequestView, PairingView},
 };
 use covey_os::clock;
 use covey_types::{
@@ -54,7 +54,7 @@ pub(super) fn nearby_text(pairing: &PairingView) -> String {
             .to_owned();
     }
     let now = clock::wall();
-    let row = |node: &covey_core::pairing::NearbyView| {
+    let row = |node: &covey_node_logic::pairing::NearbyView| {
         vec![
             node.name.clone(),
             node.node.short(),
@@ -95,7 +95,7 @@ pub(super) fn requests_text(pairing: &PairingView) -> String {
         parts.push(table(&["NAME", "ID", "CODE", ">LEFT"], &rows));
     }
     if !pairing.invites.is_empty() {
-        let row = |invite: &covey_core::pairing::InviteView| {
+        let row = |invite: &covey_node_logic::pairing::InviteView| {
             let time_left = text::ago(invite.expires, now);
             let admits = if invite.reusable { "any number" } else { "one" }.to_owned();
             vec![invite.id.clone(), admits, text::role(invite.role).to_owned(), time_left]

@@ -2,11 +2,11 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_core::problems::{ProblemKey, ProblemView};
 use covey_node::control::{
     AlertRuleRow, AlertTargetOutcome, DismissProblem, GetStatus, ListAlertRules, RestoreProblem,
     TestAlertTargets,
 };
+use covey_node_logic::problems::{ProblemKey, ProblemView};
 
 use super::{
     CliError, CliResult,

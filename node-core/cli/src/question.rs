@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use covey_cluster_logic::questions::{AnswerForm, QuestionState, QuestionView};
 use covey_node::control::{AnswerQuestion, AskPerson, GetSession, ListNodes, ListQuestions};
-use covey_state::questions::{AnswerForm, QuestionState, QuestionView};
 use serde_json::Value;
 
 use crate::{

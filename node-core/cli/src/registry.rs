@@ -1,7 +1,7 @@
 //! Implements `covey registry`.
 
-use covey_host::RegistryLogin;
 use covey_node::control::{LogInToRegistry, RemoveSecret};
+use covey_runner::RegistryLogin;
 use covey_types::agent::image::{login_secret, registry_host};
 
 use crate::{

@@ -1,9 +1,9 @@
 //! Reservations in words, for every command that names a holder.
 
-use covey_node::control::{ListReservations, format_local_time};
-use covey_state::economics::reservation::{
+use covey_cluster_logic::economics::reservation::{
     ReservationPhase, ReservationTarget, ReservationTerms, ReservationView,
 };
+use covey_node::control::{ListReservations, format_local_time};
 
 use crate::{client::Client, text::NodeNameTable};
 

@@ -6,12 +6,12 @@ use std::{
     time::Duration,
 };
 
+use covey_cluster_logic::schedules::{AloneRule, RunState, ScheduledRun};
 use covey_node::control::{
     AddSchedule, ListSchedules, NewTaskRequest, RemoveSchedule, RunSchedule, ScheduleView,
     ScheduledWork,
 };
 use covey_os::clock;
-use covey_state::schedules::{AloneRule, RunState, ScheduledRun};
 use covey_types::{
     Wall,
     agent::{TaskPriority, relative_program},

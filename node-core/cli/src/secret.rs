@@ -2,8 +2,8 @@
 
 use std::io::{self, IsTerminal as _};
 
-use covey_core::secrets::SecretView;
 use covey_node::control::{ListSecrets, RemoveSecret, RevertSecret, SetSecret, ShareSecret};
+use covey_node_logic::secrets::SecretView;
 use covey_os::clock;
 use covey_types::{Wall, audience::Audience, secret::SecretValue};
 

@@ -5,15 +5,15 @@ mod subject;
 
 use std::time::Duration;
 
-use covey_host::JobStream;
+use covey_cluster_logic::sessions::{
+    FailurePolicy, NoteKind, NoteView, ParticipantState, ParticipantView, ProtocolView, SessionRow,
+    SessionState, SessionView, TextResult,
+};
 use covey_node::control::{
     AnswerInSession, AskModels, AssessParticipant, CancelSession, GetSession, GetSessionSubject,
     ListProtocols, ListSessions, StartSession, WaitForSession,
 };
-use covey_state::sessions::{
-    FailurePolicy, NoteKind, NoteView, ParticipantState, ParticipantView, ProtocolView, SessionRow,
-    SessionState, SessionView, TextResult,
-};
+use covey_runner::JobStream;
 use covey_types::event::Excerpt;
 use tokio::signal::ctrl_c;
 

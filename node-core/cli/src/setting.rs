@@ -1,5 +1,9 @@
 //! Implements `covey setting`.
 
+use covey_cluster_logic::settings::{
+    SettingChange, SettingEdit, SettingLayerView, SettingTarget, SettingView, SettingsChangeKind,
+    SettingsVersionView,
+};
 use covey_node::{
     control::{
         ChangeSettings, DiffSettings, ListNodes, ListSettingVersions, ListSettings,
@@ -7,10 +11,6 @@ use covey_node::{
     },
     handle::SettingsChanged,
     settings::SettingsView,
-};
-use covey_state::settings::{
-    SettingChange, SettingEdit, SettingLayerView, SettingTarget, SettingView, SettingsChangeKind,
-    SettingsVersionView,
 };
 use covey_types::{Name, NodeId, event::SettingLayer};
 
@@ -75,7 +75,7 @@ fn list_text(view: &SettingsView, names: &NodeNameTable) -> String {
     let rows: Vec<_> = view.settings.iter().map(row).collect();
     let mut parts = vec![table(&["SETTING", "VALUE", "FROM", "BY"], &rows)];
     if !view.unknown.is_empty() {
-        let row = |setting: &covey_state::settings::UnknownSettingView| {
+        let row = |setting: &covey_cluster_logic::settings::UnknownSettingView| {
             vec![setting.key.to_string(), setting.value.clone(), target_text(setting.target, names)]
         };
         let rows: Vec<_> = view.unknown.iter().map(row).collect();

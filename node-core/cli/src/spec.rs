@@ -8,7 +8,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use covey_content::append_files;
+use covey_blobs::append_files;
 use covey_import::SERVER_START_MS;
 use covey_types::agent::{
     AgentLimits, AgentSpec, HealthCheck, McpOptions, Port, PortProtocol, PortReach, Program,

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
+use covey_cluster_logic::balancer::{
+    AgentLoadView, BalancerView, PreviewView, Queue, Stuck, TaskPhase, TaskView, TasksWaited,
+};
 use covey_node::control::{
     CancelTasks, GetBalancer, GetTask, ListTasks, NewTaskRequest, PreviewBalancer, SetBalancer,
     SubmitTasks, WaitForTasks,
-};
-use covey_state::balancer::{
-    AgentLoadView, BalancerView, PreviewView, Queue, Stuck, TaskPhase, TaskView, TasksWaited,
 };
 
 use super::{
@@ -241,7 +241,7 @@ fn preview_table(previews: &[PreviewView]) -> String {
     let header: Vec<&str> = header.iter().map(String::as_str).collect();
     let shares = previews.first().map(|preview| preview.shares.as_slice()).unwrap_or_default();
     let row =
-        |(index, share): (usize, &covey_state::balancer::ShareView)| {
+        |(index, share): (usize, &covey_cluster_logic::balancer::ShareView)| {
             let mut row = vec![share.agent.to_string(), share.in_flight.to_string()];
             row.extend(previews.iter().map(|preview| {
                 preview.shares.get(index).map_or(0, |share| share.tasks).to_string()

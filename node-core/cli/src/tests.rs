@@ -7,12 +7,12 @@ mod endpoint;
 use std::{fs, path::PathBuf, time::Duration};
 
 use clap::{CommandFactory as _, Parser as _, error::ErrorKind};
-use covey_core::{
+use covey_node::control::{GetStatus, endpoint::Endpoint};
+use covey_node_logic::{
     node::StatusView,
     pairing::PairingView,
     problems::{ProblemKind, ProblemView, Remedy},
 };
-use covey_node::control::{GetStatus, endpoint::Endpoint};
 use covey_types::{
     ClusterId, Name, NodeId, Wall,
     agent::{AgentExit, ExitReason, Program, RestartPolicy, Runtime},

@@ -2,13 +2,13 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_core::{
+use covey_cluster_logic::settings;
+use covey_node::observe::sentence::Sentence;
+pub(super) use covey_node::observe::sentence::format_time;
+use covey_node_logic::{
     message::DiscoveryMethod,
     node::{AgentHealth, AgentView, NodeState},
 };
-use covey_node::observe::sentence::Sentence;
-pub(super) use covey_node::observe::sentence::format_time;
-use covey_state::settings;
 use covey_types::{
     Name, NodeId, Wall,
     account::Account,

@@ -1,7 +1,7 @@
 //! Sentences about the places of agents that no snapshot includes.
 
-use covey_core::node::AgentView;
 use covey_node::control::ListAgents;
+use covey_node_logic::node::AgentView;
 use covey_types::{Name, agent::UnprotectedPlace};
 
 use crate::{CliResult, client::Client, out::Out};

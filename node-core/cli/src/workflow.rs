@@ -2,8 +2,10 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
+use covey_cluster_logic::workflows::{
+    StepState, StepView, WorkflowPhase, WorkflowRow, WorkflowView,
+};
 use covey_node::control::{CancelWorkflow, GetWorkflow, ListWorkflows, StartWorkflow};
-use covey_state::workflows::{StepState, StepView, WorkflowPhase, WorkflowRow, WorkflowView};
 use covey_types::{Name, event::Excerpt};
 
 use crate::{

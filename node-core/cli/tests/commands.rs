@@ -344,7 +344,7 @@ fn is_confining(node: &Node) -> bool {
     let runtime = serde_json::json!({ "kind": "program", "command": ["true"], "confinement": {} });
     let request = serde_json::json!({ "spec": { "name": "probe", "runtime": runtime } });
     let preview = node.run_ok(&["api", "agent.preview", &request.to_string()]);
-    let can_confine = covey_host::can_confine();
+    let can_confine = covey_runner::can_confine();
     assert_eq!(preview.contains("cannot confine"), !can_confine, "{preview}");
     if !can_confine {
         eprintln!("SKIPPED: confined programs need Landlock of Linux 6.12");

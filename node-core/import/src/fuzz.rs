@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, path::Path};
 
-use covey_sim::fuzz::{Parser, consume, fixtures};
+use covey_simulator::fuzz::{Parser, consume, fixtures};
 
 use crate::{FileFormat, ImportOptions, Yaml, plan_text, variables::Variables};
 
@@ -43,6 +43,6 @@ fn check_yaml(bytes: &[u8]) {
 mod tests {
     #[test]
     fn corpus_passes() {
-        covey_sim::fuzz::replay(super::PARSERS);
+        covey_simulator::fuzz::replay(super::PARSERS);
     }
 }

@@ -1,6 +1,6 @@
 //! Schedules as a file states them.
 
-use covey_state::{
+use covey_cluster_logic::{
     balancer::NewTask,
     schedules::{AloneRule, MissedRule, OverlapRule},
 };

@@ -6,7 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_state::guard::{Bucket, Quota};
+use covey_cluster_logic::guard::{Bucket, Quota};
 use covey_types::DurationExt as _;
 
 use super::limits::{MAX_RATE_LIMITED_ADDRESSES, REQUESTS_IN_TOTAL, REQUESTS_PER_ADDRESS};

@@ -8,7 +8,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use covey_core::Input;
+use covey_node_logic::Input;
 use covey_types::NodeId;
 use tokio::{
     io::{AsyncRead, AsyncWrite, ReadBuf},

@@ -21,7 +21,7 @@ pub(super) use dials::failure_of;
 
 use std::{collections::BTreeSet, sync::Arc, time::Instant};
 
-use covey_core::{Input, message::Publication, outbox::DialFailure};
+use covey_node_logic::{Input, message::Publication, outbox::DialFailure};
 use covey_os::timer::Ticker;
 use covey_types::{ContentId, DurationExt as _, NodeId};
 use futures::StreamExt as _;

@@ -1,6 +1,6 @@
 //! Beacons, connection checks and addresses under fuzzing.
 
-use covey_sim::fuzz::{Parser, consume, seeds_of};
+use covey_simulator::fuzz::{Parser, consume, seeds_of};
 
 use crate::{
     address::TypedAddress,
@@ -28,6 +28,6 @@ fn check_address(bytes: &[u8]) {
 mod tests {
     #[test]
     fn corpus_passes() {
-        covey_sim::fuzz::replay(super::PARSERS);
+        covey_simulator::fuzz::replay(super::PARSERS);
     }
 }

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc, time::Instant};
 
 use bytes::Bytes;
-use covey_core::message::{Hello, LobbyAnswer, LobbyRequest, Message, Publication};
+use covey_node_logic::message::{Hello, LobbyAnswer, LobbyRequest, Message, Publication};
 use covey_os::task::TaskSet;
 use covey_types::{ContentId, Name, NodeId, Ticket, wire};
 use tokio::sync::{Semaphore, mpsc, oneshot};
@@ -165,7 +165,7 @@ impl Net {
     }
 
     /// Sends a request to a node in the lobby; the result is reported as
-    /// [`LobbyAnswered`](covey_core::Input::LobbyAnswered).
+    /// [`LobbyAnswered`](covey_node_logic::Input::LobbyAnswered).
     pub async fn lobby_request(&self, ticket: Ticket, to: NodeId, request: LobbyRequest) {
         self.send_to_lobby(lobby::LobbyCommand::Request(ticket, to, request)).await;
     }
@@ -181,7 +181,7 @@ impl Net {
     }
 
     /// Returns the node at an address typed by a person: `host`, `host:port`, an IP address, or a
-    /// multiaddress. The node is also reported as [`Found`](covey_core::Input::Found).
+    /// multiaddress. The node is also reported as [`Found`](covey_node_logic::Input::Found).
     ///
     /// # Errors
     ///

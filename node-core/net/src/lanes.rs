@@ -31,7 +31,7 @@ pub(super) use reader::{LaneReadError, LaneReader, read_frames, read_messages};
 pub(super) use table::{PeerQueues, SendQueues};
 pub(super) use writer::{BrokenStream, LaneWriter};
 
-use covey_core::message;
+use covey_node_logic::message;
 use libp2p::StreamProtocol;
 
 use super::limits::{MAX_DETECT_MESSAGE, MAX_FRAME};

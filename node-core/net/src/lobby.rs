@@ -26,7 +26,7 @@ pub(super) use checks::{CheckQuestion, CheckReply};
 
 use std::{net::SocketAddr, time::Instant};
 
-use covey_core::{
+use covey_node_logic::{
     Input,
     message::{Hello, LobbyAnswer, LobbyRequest},
 };

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use covey_core::Input;
+use covey_node_logic::Input;
 use tokio::sync::mpsc;
 
 use super::event::NetEvent;

@@ -18,12 +18,12 @@ pub(crate) mod ticks;
 pub(crate) mod tunnel;
 pub mod views;
 
-use covey_core::Input;
-use covey_host::Host;
+use covey_cluster_logic::cluster_state::StatePart;
 use covey_net::Net;
+use covey_node_logic::Input;
 use covey_os::task::TaskSet;
 use covey_raft::ConsensusHandle;
-use covey_state::cluster_state::StatePart;
+use covey_runner::Host;
 use covey_types::NodeId;
 use tokio::sync::mpsc;
 

@@ -1,6 +1,6 @@
 //! Content that members share: served to other members, and fetched from several at once.
 //!
-//! `covey_content` stores the objects. A member that holds a tree announces itself in the routing
+//! `covey_blobs` stores the objects. A member that holds a tree announces itself in the routing
 //! table of the members, so that any node finds the tree by its id.
 
 mod copies;
@@ -9,10 +9,10 @@ mod upkeep;
 
 use std::{io, path::PathBuf, sync::Arc};
 
-use covey_content::{ContentError, ContentStore, DamagedTree, ObjectId};
+use covey_blobs::{ContentError, ContentStore, DamagedTree, ObjectId};
+use covey_cluster_logic::cluster_state::ClusterState;
 use covey_net::{Net, Tunnel};
 use covey_raft::{ConsensusHandle, PROPOSE_TIMEOUT};
-use covey_state::cluster_state::ClusterState;
 use covey_types::{ContentId, NodeId, certificate::Role};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};

@@ -2,7 +2,7 @@
 
 use std::{ffi::OsString, fs, path::Path};
 
-use covey_sim::fuzz::{Parser, consume, must, seeds_of, text_round_trip};
+use covey_simulator::fuzz::{Parser, consume, must, seeds_of, text_round_trip};
 use covey_types::{
     Wall,
     exec::{ExecInput, ExecOutput},
@@ -160,6 +160,6 @@ fn with_file(name: &str, bytes: &[u8], read: impl FnOnce(&Path)) {
 mod tests {
     #[test]
     fn corpus_passes() {
-        covey_sim::fuzz::replay(super::PARSERS);
+        covey_simulator::fuzz::replay(super::PARSERS);
     }
 }

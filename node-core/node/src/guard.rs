@@ -9,7 +9,7 @@
 //! A cluster-wide rate limit requests token grants from the Raft group ([`TokenSource`]). Each rule and
 //! actor has at most one request in progress, however many calls wait.
 //!
-//! The rules are values of `covey_state::guard`, whose invariants apply here as well. In addition:
+//! The rules are values of `covey_cluster_logic::guard`, whose invariants apply here as well. In addition:
 //!
 //! - **Q6 Told.** A rejection names the guard that rejected, and the earliest useful time for a
 //!   retry.

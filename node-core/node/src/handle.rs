@@ -13,15 +13,15 @@ mod workflows;
 
 use std::{sync::Arc, time::Duration};
 
-use covey_core::{
+use covey_database::{EventReadError, StoreEventPage, StoreEventQuery};
+use covey_net::MulticastFailure;
+use covey_node_logic::{
     Command, CommandOutcome, Node,
     node::PlacementView,
     outbox::{NameOutcome, NameOwner, Route},
     registry::NameCommand,
     supervision::DetachReason,
 };
-use covey_net::MulticastFailure;
-use covey_store::{EventReadError, StoreEventPage, StoreEventQuery};
 use covey_types::{Name, NodeId};
 use tokio::{
     sync::{mpsc, watch},
@@ -145,7 +145,7 @@ impl NodeHandle {
     ///
     /// # Errors
     ///
-    /// [`AskError::Refused`] with [`NameError::TimedOut`](covey_core::outbox::NameError) after
+    /// [`AskError::Refused`] with [`NameError::TimedOut`](covey_node_logic::outbox::NameError) after
     /// `limit`; see [`AskError`].
     pub async fn wait_for(&self, name: Name, limit: Duration) -> Result<NameOwner, AskError> {
         let actor = self.id;

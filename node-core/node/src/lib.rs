@@ -1,8 +1,8 @@
-//! Covey node: networks, storage, processes and interfaces around the pure logic of `covey_core`.
+//! Covey node: networks, storage, processes and interfaces around the pure logic of `covey_node_logic`.
 //!
 //! [`start()`] opens the data folder, starts the networks ([`covey_net`]), the store
-//! ([`covey_store`]), the agent runtimes ([`covey_host`]) and the features, and runs the event loop
-//! ([`driver`]) that feeds a [`covey_core::Node`] and executes its effects. [`NodeHandle`] is the API
+//! ([`covey_database`]), the agent runtimes ([`covey_runner`]) and the features, and runs the event loop
+//! ([`driver`]) that feeds a [`covey_node_logic::Node`] and executes its effects. [`NodeHandle`] is the API
 //! of a running node; [`control`] exposes it as typed commands, which [`endpoints`] serves over HTTP.
 //!
 //! The modules form layers, and each imports only earlier ones: [`base`], `guard`, [`rpc`], `content`,

@@ -27,7 +27,7 @@
 //!
 //! # Not here
 //!
-//! Ownership of names: the registry in `covey_core`. Transport of frames: `net`. Mailboxes of
+//! Ownership of names: the registry in `covey_node_logic`. Transport of frames: `net`. Mailboxes of
 //! agents: `host`.
 
 mod async_calls;

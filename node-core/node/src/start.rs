@@ -5,13 +5,13 @@
 
 use std::sync::Arc;
 
-use covey_content::ContentStore;
-use covey_core::node::{Machine, StoredState};
-use covey_host::{GuardProgram, Host, HostConfig, Sampler};
+use covey_blobs::ContentStore;
+use covey_database::Store;
 use covey_net::{Net, NetConfig};
+use covey_node_logic::node::{Machine, StoredState};
 use covey_os::{clock, descriptors, folder, task::TaskSet};
 use covey_raft::ConsensusHandle;
-use covey_store::Store;
+use covey_runner::{GuardProgram, Host, HostConfig, Sampler};
 use covey_types::NodeId;
 use tokio::sync::{mpsc, watch};
 

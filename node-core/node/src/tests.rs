@@ -4,11 +4,11 @@ mod support;
 
 use std::time::Duration;
 
-use covey_core::{
+use covey_database::StoreEventQuery;
+use covey_node_logic::{
     Command, CommandOutcome,
     node::{AgentView, NodeState},
 };
-use covey_store::StoreEventQuery;
 use covey_types::{
     agent::{AgentPhase, Builtin},
     certificate::Role,

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use covey_state::cluster_state::{ApplyResponse, ProposalEntry};
+use covey_cluster_logic::cluster_state::{ApplyResponse, ProposalEntry};
 use covey_types::NodeId;
 use openraft::{
     ErrorSubject,

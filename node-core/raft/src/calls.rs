@@ -11,8 +11,8 @@ use std::{
 };
 
 use bytes::Bytes;
+use covey_cluster_logic::cluster_state::{Assertion, Proposal, SigningContext};
 use covey_os::{entropy, task::TaskSet};
-use covey_state::cluster_state::{Assertion, Proposal, SigningContext};
 use covey_types::{Epoch, Name, NodeId, limits::SILENCE_TIMEOUT};
 use futures::future::{BoxFuture, ready};
 use openraft::raft::AppendEntriesRequest;

@@ -5,7 +5,7 @@ use std::{
     path::PathBuf,
 };
 
-use covey_state::{cluster_state::ApplyError, coordination::CoordinationError};
+use covey_cluster_logic::{cluster_state::ApplyError, coordination::CoordinationError};
 use covey_types::wire;
 use fjall::LsmError;
 use serde::{Deserialize, Serialize};

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use covey_sim::fuzz::{Parser, must};
+use covey_simulator::fuzz::{Parser, must};
 use tempfile::tempdir;
 
 use crate::{disk::journal, packet::RaftPacket, types::LogEntry};
@@ -33,6 +33,6 @@ fn check_journal(bytes: &[u8]) {
 mod tests {
     #[test]
     fn corpus_passes() {
-        covey_sim::fuzz::replay(super::PARSERS);
+        covey_simulator::fuzz::replay(super::PARSERS);
     }
 }

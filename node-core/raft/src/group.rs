@@ -19,8 +19,7 @@ use std::{
     time::Duration,
 };
 
-use covey_os::{clock, task::TaskSet};
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::{
         ApplyResponse, ChangeLog, ClusterState, Proposal, ProposalEntry, SigningContext, StatePart,
         Voters,
@@ -28,6 +27,7 @@ use covey_state::{
     coordination::ActiveLease,
     request_key::{IdempotencyKey, RequestKey},
 };
+use covey_os::{clock, task::TaskSet};
 use covey_types::{ClusterId, DurationExt as _, Name, NodeId, event::EventRecord};
 use openraft::{Config, ServerState, SnapshotPolicy};
 use parking_lot::{Mutex, MutexGuard};

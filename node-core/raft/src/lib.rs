@@ -1,7 +1,7 @@
 //! Raft group of a cluster: replicates the cluster state in a single order.
 //!
 //! [openraft] runs the protocol. This module supplies the store, the state machine
-//! ([`ClusterState`](covey_state::cluster_state::ClusterState)), the fabric as the network, and a
+//! ([`ClusterState`](covey_cluster_logic::cluster_state::ClusterState)), the fabric as the network, and a
 //! reconciler that chooses the voters. Every cluster that the node has ever joined has a separate
 //! folder, which stays after the node leaves.
 //!

@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
+use covey_cluster_logic::cluster_state::ProposalId;
 use covey_os::entropy::{self, EntropyError};
-use covey_state::cluster_state::ProposalId;
 use parking_lot::Mutex;
 
 /// Numbers the proposals of this process, and tracks those with a waiting caller.

@@ -1,7 +1,7 @@
 //! Messages between the members of a Raft group: a version byte, then a packet.
 
 use bytes::Bytes;
-use covey_state::cluster_state::{ApplyResponse, ProposalEntry};
+use covey_cluster_logic::cluster_state::{ApplyResponse, ProposalEntry};
 use covey_types::wire;
 use openraft::{
     error::{InstallSnapshotError, RaftError},
@@ -117,7 +117,7 @@ impl RaftPacket {
 
 #[cfg(test)]
 mod tests {
-    use covey_sim::corpus::check;
+    use covey_simulator::corpus::check;
 
     use super::*;
 

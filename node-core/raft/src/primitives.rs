@@ -3,7 +3,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::{ApplyResponse, ClusterState},
     coordination::{
         BarrierView, Coordination, CoordinationCommand, CoordinationResponse, Counter, CounterView,

@@ -12,7 +12,7 @@ use std::{
     time::Duration,
 };
 
-use covey_state::cluster_state::ClusterState;
+use covey_cluster_logic::cluster_state::ClusterState;
 use covey_types::{NodeId, certificate::Role, wire};
 use openraft::{EntryPayload, Membership};
 use serde::{Deserialize, Serialize};

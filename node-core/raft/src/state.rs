@@ -2,7 +2,7 @@
 
 use std::{io::Cursor, sync::Arc};
 
-use covey_state::cluster_state::{ClusterState, StatePart};
+use covey_cluster_logic::cluster_state::{ClusterState, StatePart};
 use covey_types::wire;
 use openraft::{
     EntryPayload, ErrorSubject, RaftSnapshotBuilder, StorageIOError, storage::RaftStateMachine,

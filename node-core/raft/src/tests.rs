@@ -28,7 +28,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use covey_state::{
+use covey_cluster_logic::{
     balancer::{self, NewTask, TaskPayload},
     cluster_state::{ApplyResponse, Assertion, ClusterState, ProposalEntry},
     coordination::{Coordination, CoordinationCommand, CoordinationError, CoordinationResponse},

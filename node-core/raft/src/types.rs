@@ -2,7 +2,7 @@
 
 use std::{fmt, io::Cursor, sync::Arc};
 
-use covey_state::cluster_state::{ApplyResult, ProposalEntry};
+use covey_cluster_logic::cluster_state::{ApplyResult, ProposalEntry};
 use covey_types::{ClusterId, NodeId};
 use serde::{Deserialize, Serialize};
 

@@ -2,7 +2,7 @@
 //! agents, events, and the encoding of all of them.
 //!
 //! Values are immutable facts or pure functions of their fields. Replicated state is in
-//! `covey_state`, and the decisions of a node are in `covey_core`.
+//! `covey_cluster_logic`, and the decisions of a node are in `covey_node_logic`.
 //!
 //! # Example
 //!

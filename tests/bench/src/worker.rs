@@ -12,8 +12,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_core::{Command, CommandOutcome};
 use covey_node::{NodeHandle, StartOptions, base::options::parse_join_key, control::Control};
+use covey_node_logic::{Command, CommandOutcome};
 use covey_types::{Name, NodeId};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;

@@ -8,7 +8,7 @@ use std::{
 };
 
 use covey_cluster::{Lan, Node, until};
-use covey_history::{Action, Agent, Command, Computer, Outcome};
+use covey_history_checker::{Action, Agent, Command, Computer, Outcome};
 use serde_json::json;
 
 use super::{

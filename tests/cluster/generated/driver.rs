@@ -16,11 +16,11 @@ use covey_cluster::{
     api::{NodeId, Role},
     field, hold, pair_as, read_to_end, require_root,
 };
-use covey_history::{
+use covey_history_checker::{
     Agent, Command, Computer, Driver, Event, Home, Instance, Load, Outcome, Snapshot, SnapshotKind,
     Write, WriteId,
 };
-use covey_sim::rng::SimRng;
+use covey_simulator::rng::SimRng;
 use serde_json::{Value, json};
 
 use super::{

@@ -1,7 +1,7 @@
 //! Events of computers, and their return to the cluster.
 
 use covey_cluster::{api::Role, await_some, field, pair_as};
-use covey_history::{Computer, Event};
+use covey_history_checker::{Computer, Event};
 use serde_json::{Value, json};
 
 use super::{

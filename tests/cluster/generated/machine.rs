@@ -8,7 +8,7 @@ use std::{
 };
 
 use covey_cluster::{FrozenHost, Lan, Node, Volume};
-use covey_history::{Computer, Home};
+use covey_history_checker::{Computer, Home};
 use serde_json::{Value, json};
 
 /// Size of a disk. The content store leaves 64 MiB free, and the Raft store reserves more.

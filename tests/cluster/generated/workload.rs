@@ -8,7 +8,7 @@ use std::{
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-use covey_history::{Computer, Home, Write, WriteId};
+use covey_history_checker::{Computer, Home, Write, WriteId};
 use serde::{Deserialize, de::DeserializeOwned};
 use tempfile::TempDir;
 

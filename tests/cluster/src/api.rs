@@ -1,13 +1,22 @@
 //! Requests and replies of the control interface: the only types of the product that tests use.
 
-pub use covey_core::{
-    node::{
-        AgentTraffic, AgentView, FailoverTargetView, ImageState, ImagesView, NodeState, NodeView,
-        SpecVersionState, SpecVersionView, StatusView,
+pub use covey_cluster_logic::{
+    balancer::{JobView, StrategyKind, TaskPhase, TaskView},
+    coordination::CoordinationError,
+    economics::{
+        auction::{AuctionBidsView, AuctionPhase, AuctionView, BidState},
+        ledger::{PostingReason, Statement},
+        reservation::{ReservationPhase, ReservationView},
     },
-    pairing::{NearbyView, OwnRequestPhase, PairingView},
-    problems::ProblemView,
-    registry::{NameQuery, NameTerm},
+    guard::{BreakerPhase, RateView},
+    questions::{QuestionState, QuestionView},
+    request_key::IdempotencyKey,
+    schedules::RunState,
+    sessions::{
+        NoteKind, NoteView, SessionEnd, SessionError, SessionState, SessionView, TextResult,
+    },
+    settings::SettingsVersionView,
+    workflows::{WorkflowPhase, WorkflowView},
 };
 pub use covey_net::{SourceKind, SourceReport, SourceState};
 pub use covey_node::{
@@ -49,25 +58,16 @@ pub use covey_node::{
         wake::WakeError,
     },
 };
-pub use covey_raft::{AgentLeaseView, CoordinationView, GroupView, RaftRole};
-pub use covey_state::{
-    balancer::{JobView, StrategyKind, TaskPhase, TaskView},
-    coordination::CoordinationError,
-    economics::{
-        auction::{AuctionBidsView, AuctionPhase, AuctionView, BidState},
-        ledger::{PostingReason, Statement},
-        reservation::{ReservationPhase, ReservationView},
+pub use covey_node_logic::{
+    node::{
+        AgentTraffic, AgentView, FailoverTargetView, ImageState, ImagesView, NodeState, NodeView,
+        SpecVersionState, SpecVersionView, StatusView,
     },
-    guard::{BreakerPhase, RateView},
-    questions::{QuestionState, QuestionView},
-    request_key::IdempotencyKey,
-    schedules::RunState,
-    sessions::{
-        NoteKind, NoteView, SessionEnd, SessionError, SessionState, SessionView, TextResult,
-    },
-    settings::SettingsVersionView,
-    workflows::{WorkflowPhase, WorkflowView},
+    pairing::{NearbyView, OwnRequestPhase, PairingView},
+    problems::ProblemView,
+    registry::{NameQuery, NameTerm},
 };
+pub use covey_raft::{AgentLeaseView, CoordinationView, GroupView, RaftRole};
 pub use covey_types::{
     Credits, Name, NodeId, Wall,
     account::Account,

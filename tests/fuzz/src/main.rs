@@ -7,7 +7,7 @@
 
 use std::{env, fs, path::PathBuf, sync::LazyLock};
 
-use covey_sim::fuzz::{self, Parser, must};
+use covey_simulator::fuzz::{self, Parser, must};
 use peak_alloc::PeakAlloc;
 
 #[global_allocator]
@@ -31,14 +31,14 @@ fn parsers_of(target: &str) -> Option<Vec<Parser>> {
         "node" => fuzz::node::PARSERS.to_vec(),
         "consensus" => fuzz::consensus::PARSERS.to_vec(),
         "texts" => [fuzz::texts::PARSERS, covey_import::fuzz::PARSERS].concat(),
-        "content" => covey_content::fuzz::PARSERS.to_vec(),
+        "content" => covey_blobs::fuzz::PARSERS.to_vec(),
         #[cfg(feature = "shell")]
         "shell" => [
-            covey_host::fuzz::PARSERS,
+            covey_runner::fuzz::PARSERS,
             covey_net::fuzz::PARSERS,
             covey_node::fuzz::PARSERS,
             covey_raft::fuzz::PARSERS,
-            covey_store::fuzz::PARSERS,
+            covey_database::fuzz::PARSERS,
         ]
         .concat(),
         _ => return None,

@@ -5,12 +5,12 @@ use std::{
     time::Duration,
 };
 
-use covey_core::{Command, Input, Node, migration::HandOverReason, problems::RemedyAction};
-use covey_history::{
+use covey_history_checker::{
     Agent, Computer, Driver, Event, Home, Instance, Load, Outcome, Snapshot, SnapshotKind, Write,
     WriteId,
 };
-use covey_sim::{World, trace::Trace, world::DiskImage};
+use covey_node_logic::{Command, Input, Node, migration::HandOverReason, problems::RemedyAction};
+use covey_simulator::{World, trace::Trace, world::DiskImage};
 use covey_types::{
     ClusterId,
     agent::{AgentSpec, DataFolder, DataSnapshot},
@@ -208,8 +208,8 @@ impl Driver for SimulatedHome {
         std::mem::take(&mut self.writes)
     }
 
-    fn begin(&mut self, from: Computer, command: &covey_history::Command) {
-        if *command == covey_history::Command::Leave {
+    fn begin(&mut self, from: Computer, command: &covey_history_checker::Command) {
+        if *command == covey_history_checker::Command::Leave {
             self.leaver = Some(from);
         }
         let operation = Operation::new(&mut self.world, &self.home, from, command);

@@ -5,15 +5,17 @@
 
 use std::{collections::VecDeque, time::Duration};
 
-use covey_core::{
+use covey_history_checker::{
+    Action, Agent, Command as UserCommand, Computer, Home, Outcome, SnapshotKind,
+};
+use covey_node_logic::{
     Command, Node,
     data::ReplacementProgress,
     migration::HandOverReason,
     node::{NodeState, SpecVersionState},
     problems,
 };
-use covey_history::{Action, Agent, Command as UserCommand, Computer, Home, Outcome, SnapshotKind};
-use covey_sim::World;
+use covey_simulator::World;
 use covey_types::{
     Name, Ticket,
     agent::{AgentPhase, AgentSpec, DataFolder, Program, Runtime},

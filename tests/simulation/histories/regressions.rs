@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use covey_history::{Action, Agent, Command, Event, History, Home, Load, Step, Target};
+use covey_history_checker::{Action, Agent, Command, Event, History, Home, Load, Step, Target};
 
 const SERVER: Target = Target::Offset(0);
 

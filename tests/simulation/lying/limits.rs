@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, records::SharedKey};
-use covey_sim::World;
+use covey_node_logic::{Command, records::SharedKey};
+use covey_simulator::World;
 use covey_types::{agent::AgentSpec, certificate::Role};
 
 use super::{TIMEOUT, agree, node, program, run, start_program, starts_on};

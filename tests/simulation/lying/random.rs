@@ -2,13 +2,13 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use covey_core::{
+use covey_node_logic::{
     Command,
     gossip::signature::sign,
     message::GossipDelta,
     records::{CounterEntry, SharedKey, SharedValue, SharedWrite, WriterId},
 };
-use covey_sim::{World, invariant::Violation, rng::SimRng};
+use covey_simulator::{World, invariant::Violation, rng::SimRng};
 use covey_types::{
     NodeId, Wall,
     certificate::{Certificate, Departure, Revocation, Role},

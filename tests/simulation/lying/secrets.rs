@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use covey_core::{
+use covey_node_logic::{
     Command,
     message::GossipDelta,
     records::{SealedSecret, SharedKey, SharedValue, SharedWrite},
 };
-use covey_sim::World;
+use covey_simulator::World;
 use covey_types::{
     Wall,
     audience::Audience,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_state::economics::{
+use covey_cluster_logic::economics::{
     Party,
     auction::{self, AuctionOffer, AuctionQualification, AuctionTerms, commitment},
     ledger,

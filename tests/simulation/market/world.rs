@@ -2,9 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
-use covey_core::supervision::placement::steward;
-use covey_sim::{invariant::Violation, rng::SimRng};
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::{ApplyResponse, ApplyResult, ClusterState, ProposalEntry, ProposalId},
     economics::{
         self, EconomicsCommand, Party,
@@ -12,6 +10,8 @@ use covey_state::{
         ledger,
     },
 };
+use covey_node_logic::supervision::placement::steward;
+use covey_simulator::{invariant::Violation, rng::SimRng};
 use covey_types::{Credits, NodeId, Wall, account::Account, event::EventKind};
 
 /// Kinds of auction, by name.

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::node::NodeState;
-use covey_sim::{World, invariant::Violation, network::LinkQuality, rng::SimRng};
+use covey_node_logic::node::NodeState;
+use covey_simulator::{World, invariant::Violation, network::LinkQuality, rng::SimRng};
 use covey_types::event::EventKind;
 
 use super::{check_no_node_down, everyone_sees, expect, sees};

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use covey_core::{
+use covey_node_logic::{
     Command,
     node::NodeState,
     problems::{ProblemKind, ProblemView},
 };
-use covey_sim::{World, invariant::Violation, network::LinkQuality, rng::SimRng};
+use covey_simulator::{World, invariant::Violation, network::LinkQuality, rng::SimRng};
 use covey_types::event::EventKind;
 
 use super::{check_no_node_down, everyone_sees, expect, sees};

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use covey_core::{
+use covey_node_logic::{
     Input,
     message::{DetectorMessage, LivenessStamp, Message},
     node::NodeState,
 };
-use covey_sim::World;
+use covey_simulator::World;
 
 use super::{check_no_node_down, everyone_sees, expect, sees};
 use crate::harness::{each_seed, name, run_agent, setup};

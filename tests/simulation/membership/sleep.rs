@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, Input, node::NodeState};
-use covey_sim::{World, invariant::Violation, rng::SimRng};
+use covey_node_logic::{Command, Input, node::NodeState};
+use covey_simulator::{World, invariant::Violation, rng::SimRng};
 use covey_types::event::EventKind;
 
 use super::{everyone_sees, expect, sees};

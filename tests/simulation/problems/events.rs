@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use covey_sim::rng::SimRng;
+use covey_simulator::rng::SimRng;
 use covey_types::{alert::AlertRule, event::EventKind};
 
 use super::{connection_problems, home::Home};

@@ -2,13 +2,13 @@
 
 use std::{collections::BTreeMap, mem::take, time::Duration};
 
-use covey_core::{
+use covey_cluster_logic::settings::Values;
+use covey_node_logic::{
     Input,
     problems::{DeliveryOutcome, NotificationContent, ProblemKind, ProblemView},
     records::{Breach, QuestionReceipt},
 };
-use covey_sim::{World, network::LinkQuality};
-use covey_state::settings::Values;
+use covey_simulator::{World, network::LinkQuality};
 use covey_types::{
     Wall,
     alert::{AlertRule, Subject},

@@ -3,13 +3,13 @@
 /// Crates by their folders, each with the banned beginnings of names. The rules include the
 /// dependencies of tests.
 const RULES: &[(&str, &[&str])] = &[
-    ("os", &["covey-state", "covey-core"]),
-    ("net", &["covey-store", "covey-raft", "covey-host", "covey-content"]),
-    ("store", &["covey-net", "covey-raft", "covey-host", "covey-content"]),
-    ("raft", &["covey-net", "covey-store", "covey-host", "covey-content"]),
-    ("content", &["covey-net", "covey-store", "covey-raft", "covey-host"]),
-    ("host", &["covey-net", "covey-store", "covey-raft"]),
-    ("import", &["covey-core", "covey-host"]),
+    ("os", &["covey-cluster-logic", "covey-node-logic"]),
+    ("net", &["covey-database", "covey-raft", "covey-runner", "covey-blobs"]),
+    ("database", &["covey-net", "covey-raft", "covey-runner", "covey-blobs"]),
+    ("raft", &["covey-net", "covey-database", "covey-runner", "covey-blobs"]),
+    ("blobs", &["covey-net", "covey-database", "covey-raft", "covey-runner"]),
+    ("runner", &["covey-net", "covey-database", "covey-raft"]),
+    ("import", &["covey-node-logic", "covey-runner"]),
     ("node", &["libp2p", "sqlx", "openraft"]),
 ];
 
@@ -39,10 +39,10 @@ mod tests {
             "[dependencies]\ncovey-content = {}\ncovey-net = {}\n[dependencies.covey-raft]\n";
 
         assert_eq!(
-            findings("node-core/host/Cargo.toml", manifest),
+            findings("node-core/runner/Cargo.toml", manifest),
             [
-                "node-core/host/Cargo.toml:3: covey-host must not depend on covey-net",
-                "node-core/host/Cargo.toml:4: covey-host must not depend on covey-raft",
+                "node-core/runner/Cargo.toml:3: covey-runner must not depend on covey-net",
+                "node-core/runner/Cargo.toml:4: covey-runner must not depend on covey-raft",
             ]
         );
     }

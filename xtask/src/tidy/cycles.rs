@@ -28,8 +28,8 @@ const LAYERS: [&str; 17] = [
     "start",
     "fuzz",
 ];
-/// Source folder of `covey-host`.
-const HOST: &str = "node-core/host/src/";
+/// Source folder of `covey-runner`.
+const HOST: &str = "node-core/runner/src/";
 /// Top-level modules that consist of several independent modules, by crate. Each is checked for
 /// cycles among its modules.
 const GROUPS: [(&str, &[&str]); 2] = [
@@ -211,8 +211,8 @@ mod tests {
         ];
 
         assert_eq!(
-            findings_in("node-core/core/src/", &files),
-            ["node-core/core/src/: import cycle gossip -> node -> gossip"]
+            findings_in("node-core/node-logic/src/", &files),
+            ["node-core/node-logic/src/: import cycle gossip -> node -> gossip"]
         );
     }
 
@@ -241,7 +241,7 @@ mod tests {
             ("records.rs", "#[cfg(test)]\nmod tests {\n    use crate::node::Node;\n}\n"),
         ];
 
-        assert_eq!(findings_in("node-core/core/src/", &files), [""; 0]);
+        assert_eq!(findings_in("node-core/node-logic/src/", &files), [""; 0]);
     }
 
     #[test]
@@ -310,7 +310,7 @@ mod tests {
 
         assert_eq!(
             findings_in(HOST, &files),
-            ["node-core/host/src/runtime/: import cycle instance -> mcp -> instance"]
+            ["node-core/runner/src/runtime/: import cycle instance -> mcp -> instance"]
         );
     }
 

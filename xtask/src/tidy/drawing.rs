@@ -12,8 +12,8 @@ const INDENT: usize = 2;
 const FULLY_LISTED_FOLDERS: &[&str] = &[
     "",
     "node-core/types/src",
-    "node-core/state/src",
-    "node-core/core/src",
+    "node-core/cluster-logic/src",
+    "node-core/node-logic/src",
     "node-core/node/src",
     "tests",
     "ui/src",

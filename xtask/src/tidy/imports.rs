@@ -20,13 +20,20 @@ const RULES: &[Rule] = &[
     Rule { folder: "node-core/node/src/endpoints", banned: &["covey_net", "libp2p", "sqlx"] },
     Rule {
         folder: "src-tauri/src",
-        banned: &["covey_types", "covey_state", "covey_core", "libp2p", "sqlx", "tokio::sync"],
+        banned: &[
+            "covey_types",
+            "covey_cluster_logic",
+            "covey_node_logic",
+            "libp2p",
+            "sqlx",
+            "tokio::sync",
+        ],
     },
-    Rule { folder: "tests/support", banned: &["tokio::", "SystemTime::now", "Instant::now"] },
+    Rule { folder: "tests/simulator", banned: &["tokio::", "SystemTime::now", "Instant::now"] },
     Rule { folder: "tests/simulation", banned: &["tokio::", "SystemTime::now", "Instant::now"] },
     Rule {
         folder: "tests/cluster",
-        banned: &["covey_core::Node", "covey_node::driver", "covey_node::start"],
+        banned: &["covey_node_logic::Node", "covey_node::driver", "covey_node::start"],
     },
 ];
 
@@ -169,13 +176,13 @@ mod tests {
 
     #[test]
     fn import_in_a_group_is_found_on_its_line() {
-        let content = "//! A.\npub(crate) use {\n    clock,\n    covey_core::{net::{self as disk, Row}, Node}, // sqlx::\n    wire::{a::{b}, c},\n};\n";
+        let content = "//! A.\npub(crate) use {\n    clock,\n    covey_node_logic::{net::{self as disk, Row}, Node}, // sqlx::\n    wire::{a::{b}, c},\n};\n";
 
         let violations = findings("tests/cluster/agent.rs", content);
 
         assert_eq!(
             violations,
-            ["tests/cluster/agent.rs:4: tests/cluster does not know covey_core::Node"]
+            ["tests/cluster/agent.rs:4: tests/cluster does not know covey_node_logic::Node"]
         );
     }
 

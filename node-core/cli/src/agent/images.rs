@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::node::{ImageState, ImagesView, ServiceImageView, UndoView};
 use covey_node::control::{CheckAgentImages, GetAgentImages, PullAgentImages, SetAgentUpdates};
+use covey_node_logic::node::{ImageState, ImagesView, ServiceImageView, UndoView};
 use covey_os::clock;
 use covey_types::{
     Name,

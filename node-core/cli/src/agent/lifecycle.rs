@@ -2,8 +2,8 @@
 
 use std::{ops::ControlFlow, time::Duration};
 
-use covey_core::node::{AgentHealth, AgentView};
 use covey_node::control::{GetAgentSpec, RestartAgent, StopAgent, Topic};
+use covey_node_logic::node::{AgentHealth, AgentView};
 use covey_types::{Name, agent::AgentPhase};
 
 use super::{

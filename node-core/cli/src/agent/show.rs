@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use covey_core::node::AgentView;
 use covey_node::{
     control::{GetAgentLease, GetAgentServices, ListMounts, MountView, to_json},
     observe::inspect::ServiceView,
 };
+use covey_node_logic::node::AgentView;
 use covey_os::clock;
 use covey_raft::AgentLeaseView;
 use covey_types::{Name, Wall, agent::Runtime};

@@ -1,7 +1,7 @@
 //! Kind and traffic of an agent, as text.
 
-use covey_core::node::{AgentTraffic, AgentView};
 use covey_node::control::to_json;
+use covey_node_logic::node::{AgentTraffic, AgentView};
 use covey_types::agent::Runtime;
 
 /// Returns the name of the agent's kind.

@@ -2,10 +2,10 @@
 
 use std::time::{Duration, Instant};
 
-use covey_core::node::{AgentView, SpecVersionState, SpecVersionView};
 use covey_node::control::{
     GetAgentHistory, GetAgentSpec, PullAgentImages, RollBackAgent, UpdateAgent,
 };
+use covey_node_logic::node::{AgentView, SpecVersionState, SpecVersionView};
 use covey_os::clock;
 use covey_types::{
     Name, NodeId,

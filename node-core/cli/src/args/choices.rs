@@ -115,12 +115,12 @@ pub(crate) const OVERLAP_RULES: Choices = &[
 
 #[cfg(test)]
 mod tests {
-    use covey_core::registry::NameState;
-    use covey_state::{
+    use covey_cluster_logic::{
         balancer::TaskPhase,
         schedules::{AloneRule, MissedRule, OverlapRule},
         sessions::SessionPriority,
     };
+    use covey_node_logic::registry::NameState;
     use covey_types::{
         agent::{
             Builtin, PartitionClass, PlacementStrategy, ProgramPolicy, RestartPolicy, RuntimeKind,

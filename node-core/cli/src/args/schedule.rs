@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use covey_state::schedules::{AloneRule, MissedRule, OverlapRule};
+use covey_cluster_logic::schedules::{AloneRule, MissedRule, OverlapRule};
 use covey_types::Name;
 
 use super::{

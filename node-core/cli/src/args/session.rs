@@ -3,7 +3,7 @@
 use std::{path::PathBuf, time::Duration};
 
 use clap::{Args, Subcommand};
-use covey_state::sessions::SessionPriority;
+use covey_cluster_logic::sessions::SessionPriority;
 use covey_types::Name;
 
 use super::{

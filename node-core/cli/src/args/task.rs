@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use covey_state::{
+use covey_cluster_logic::{
     balancer::{Queue, StrategyKind, TaskPhase},
     request_key::IdempotencyKey,
 };

@@ -1,10 +1,10 @@
 //! Implements `covey ledger`.
 
+use covey_cluster_logic::economics::ledger::{PostingView, csv};
 use covey_node::control::{
     AuditLedger, CaptureHold, ExportLedger, GetStatement, GetStatus, HoldCredits, IssueCredits,
     ListAccounts, ListAllowances, ListHolds, ReleaseHold, SetAllowance, TransferCredits,
 };
-use covey_state::economics::ledger::{PostingView, csv};
 use covey_types::account::Account;
 
 use super::{resolve_account, tables};

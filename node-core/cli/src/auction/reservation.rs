@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
-use covey_node::control::{
-    GetStatus, ListReservations, ReleaseReservation, Reserve, format_local_time,
-};
-use covey_state::{
+use covey_cluster_logic::{
     economics::{
         auction::AuctionView,
         reservation::{ReservationTarget, ReservationView},
     },
     settings::write_span,
+};
+use covey_node::control::{
+    GetStatus, ListReservations, ReleaseReservation, Reserve, format_local_time,
 };
 use covey_types::{Credits, NodeId, account::Account};
 

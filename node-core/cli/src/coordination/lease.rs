@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use covey_cluster_logic::coordination::LockView;
 use covey_node::control::{AcquireLease, ReleaseLease, RenewLease, RevokeLease, WatchLease};
-use covey_state::coordination::LockView;
 use covey_types::lease::LockKey;
 
 use crate::{

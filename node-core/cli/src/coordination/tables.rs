@@ -1,7 +1,9 @@
 //! Formats the state of the Raft group and of coordination.
 
+use covey_cluster_logic::coordination::{
+    BarrierView, CounterView, DecisionView, LockView, VariableRow,
+};
 use covey_raft::{CoordinationView, GroupView, RaftMemberView, RaftRole, RecoveryPreview};
-use covey_state::coordination::{BarrierView, CounterView, DecisionView, LockView, VariableRow};
 use covey_types::lease::LockKind;
 
 use crate::{out::table, text::NodeNameTable};
@@ -70,7 +72,7 @@ fn lease_rows(view: &LockView, names: &NodeNameTable) -> Vec<Vec<String>> {
         LockKind::Names => "names".to_owned(),
         LockKind::Semaphore => format!("semaphore of {}", view.permits),
     };
-    let row = |(index, lease): (usize, &covey_state::coordination::LeaseView)| {
+    let row = |(index, lease): (usize, &covey_cluster_logic::coordination::LeaseView)| {
         let holder = format!("{} on {}", lease.holder.session, names.of(lease.holder.node));
         let queue_length = if index == 0 { view.queue.len().to_string() } else { String::new() };
         let name = match view.lock.named_node() {

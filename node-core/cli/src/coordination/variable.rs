@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use covey_cluster_logic::coordination::{ConflictView, ValueRule, VariableView};
 use covey_node::control::{
     ListNodes, ReadVariable, RegisterVariable, RemoveVariable, SetVariable, WatchVariable,
 };
-use covey_state::coordination::{ConflictView, ValueRule, VariableView};
 use covey_types::Name;
 
 use super::print_or_fail;

@@ -5,15 +5,15 @@
 
 use std::time::Duration;
 
+use covey_cluster_logic::economics::{
+    auction::{AuctionPhase, AuctionView},
+    reservation::{ReservationPhase, ReservationTarget},
+};
 use covey_node::control::{
     BidInAuction, IssueCredits, ListAccounts, ListAuctions, ListReservations, ReleaseReservation,
     Reserve,
 };
 use covey_os::clock;
-use covey_state::economics::{
-    auction::{AuctionPhase, AuctionView},
-    reservation::{ReservationPhase, ReservationTarget},
-};
 use covey_types::{NodeId, account::Account};
 use serde_json::json;
 

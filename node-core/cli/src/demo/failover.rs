@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::node::{AgentHealth, AgentView};
 use covey_node::control::{ListAgents, StartAgent};
+use covey_node_logic::node::{AgentHealth, AgentView};
 use serde_json::json;
 use tokio::time::timeout;
 

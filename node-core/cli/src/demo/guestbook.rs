@@ -14,8 +14,8 @@ use axum::{
     response::{Html, Redirect},
     routing::get,
 };
-use covey_host::HostConfig;
 use covey_os::task::TaskSet;
+use covey_runner::HostConfig;
 use covey_types::agent::DataFolder;
 use http_body_util::BodyExt as _;
 use hyper::{HeaderMap, Method, Request, StatusCode, header};

@@ -1,10 +1,10 @@
 //! Second step of the tour: a vote that waits for the user.
 
-use covey_core::node::AgentHealth;
+use covey_cluster_logic::sessions::SessionState;
 use covey_node::control::{
     ListAgents, ListQuestions, ListSessions, RunJobs, StartAgent, StartSession,
 };
-use covey_state::sessions::SessionState;
+use covey_node_logic::node::AgentHealth;
 use serde_json::json;
 
 use super::{

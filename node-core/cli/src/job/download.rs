@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeSet, io};
 
+use covey_cluster_logic::balancer::JobView;
 use covey_node::work::maps::{Downloads, FetchPattern};
-use covey_state::balancer::JobView;
 use tokio::task::spawn_blocking;
 
 use crate::{CliError, CliResult, client::Client};

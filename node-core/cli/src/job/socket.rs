@@ -5,8 +5,8 @@ use std::{
     io::{self, IsTerminal as _},
 };
 
-use covey_host::JobStream;
 use covey_node::control::{JobReply, JobRequest, from_message, to_json};
+use covey_runner::JobStream;
 use futures::{SinkExt as _, StreamExt as _};
 use tokio::net::TcpStream;
 use tokio_tungstenite::{WebSocketStream, tungstenite::Message};

@@ -1,9 +1,9 @@
 //! Implements `covey name group` and `covey name namespace`.
 
-use covey_core::registry::NamespaceView;
 use covey_node::control::{
     CleanNamespace, JoinGroup, LeaveGroup, ListGroups, ListMembers, ListNamespaces, SetNamespace,
 };
+use covey_node_logic::registry::NamespaceView;
 
 use super::{fields, metadata, watch::member_name};
 use crate::{

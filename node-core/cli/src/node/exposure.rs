@@ -1,7 +1,7 @@
 //! Implements `covey node exposure` and `covey node revoke --lost`.
 
-use covey_core::node::HeldCopy;
 use covey_node::control::{ExposureView, GetExposure, RevokeMember};
+use covey_node_logic::node::HeldCopy;
 use covey_types::NodeId;
 
 use crate::{

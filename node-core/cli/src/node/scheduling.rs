@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use covey_core::{
-    migration::{ImmovableAgents, MoveState, PlanView},
-    records::PlannedMove,
-};
 use covey_node::control::{
     CordonNode, FreezePlacement, GetRebalance, PreviewRebalance, RebalanceStep, StartRebalance,
     SteerRebalance,
+};
+use covey_node_logic::{
+    migration::{ImmovableAgents, MoveState, PlanView},
+    records::PlannedMove,
 };
 use covey_types::event::PlanPhase;
 

@@ -1,6 +1,6 @@
 //! Formats the sensor readings of a member. A dash stands for a value that is not measured.
 
-use covey_core::node::NodeView;
+use covey_node_logic::node::NodeView;
 
 /// Returns the load of the busiest GPU.
 pub(super) fn gpu_load(node: &NodeView) -> String {

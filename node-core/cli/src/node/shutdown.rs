@@ -2,8 +2,8 @@
 
 use std::{path::Path, pin::pin, time::Duration};
 
-use covey_core::Node;
 use covey_node::control::{ListAgents, StopNode, endpoint::Endpoint};
+use covey_node_logic::Node;
 use covey_types::agent::Runtime;
 use tokio::time::{Instant, sleep, timeout};
 

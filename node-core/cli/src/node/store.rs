@@ -1,10 +1,10 @@
 //! Implements `covey node store`: repairs the data folder of a stopped node.
 
+use covey_database::{QuarantineDatabaseError, QuarantinedDatabase};
 use covey_node::{
     StartOptions,
     driver::{self, StoreQuarantineError},
 };
-use covey_store::{QuarantineDatabaseError, QuarantinedDatabase};
 
 use crate::{CliError, CliResult, args::StoreVerb, out::Out};
 

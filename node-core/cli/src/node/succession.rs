@@ -1,7 +1,7 @@
 //! Implements `covey node successor`.
 
-use covey_core::node::SuccessionView;
 use covey_node::control::{AcceptSuccessor, GetStatus, GetSuccession};
+use covey_node_logic::node::SuccessionView;
 
 use crate::{
     CliError, CliResult, args::NodeSelector, client::Client, find, out::Out, text::NodeNameTable,

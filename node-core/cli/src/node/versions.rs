@@ -1,6 +1,6 @@
 //! Versions of Covey on the members.
 
-use covey_core::node::NodeView;
+use covey_node_logic::node::NodeView;
 
 /// Returns a line that names the members with an older version; `None` without such members.
 pub(super) fn behind_line(nodes: &[NodeView]) -> Option<String> {

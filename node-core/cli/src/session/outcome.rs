@@ -1,6 +1,6 @@
 //! Exit code of a command that has waited for a session: 0 only if a script may continue.
 
-use covey_state::sessions::{ParticipantKind, SessionEnd, SessionView};
+use covey_cluster_logic::sessions::{ParticipantKind, SessionEnd, SessionView};
 use serde_json::Value;
 
 use crate::{CliError, CliResult};

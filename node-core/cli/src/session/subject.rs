@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use covey_state::sessions::StoredSubject;
+use covey_cluster_logic::sessions::StoredSubject;
 use covey_types::ContentId;
 use tar::Header;
 use tokio::{task::spawn_blocking, time::timeout};

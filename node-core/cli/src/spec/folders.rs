@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use covey_content::append_files;
+use covey_blobs::append_files;
 use covey_node::{
     control::{PackAgentFiles, PackedFiles},
     work::maps::{check_paths, pack},

@@ -1,13 +1,13 @@
 //! Tests that error messages are readable, and that the commands they suggest work.
 
 use clap::Parser as _;
-use covey_core::problems::Remedy;
+use covey_database::{Damage, StoreError};
 use covey_node::{
     StartOptions,
     control::COMMANDS,
     driver::{self, StartError},
 };
-use covey_store::{Damage, StoreError};
+use covey_node_logic::problems::Remedy;
 
 use super::{
     super::{

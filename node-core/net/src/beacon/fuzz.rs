@@ -1,6 +1,6 @@
 //! Decoder of beacons under fuzzing.
 
-use covey_sim::fuzz::Parser;
+use covey_simulator::fuzz::Parser;
 use covey_types::NodeId;
 
 use super::packet::Beacon;

@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_core::outbox::DialFailure;
+use covey_node_logic::outbox::DialFailure;
 use covey_types::NodeId;
 use libp2p::{
     Multiaddr,

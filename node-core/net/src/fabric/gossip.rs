@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use covey_core::message::Publication;
+use covey_node_logic::message::Publication;
 use covey_types::{NodeId, wire};
 use libp2p::identity::Keypair;
 use libp2p_gossipsub::{

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Instant};
 
-use covey_core::Input;
+use covey_node_logic::Input;
 use covey_os::task::TaskSet;
 use covey_types::NodeId;
 use libp2p::{PeerId, Stream, swarm::ConnectionId};

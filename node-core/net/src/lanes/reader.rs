@@ -9,7 +9,7 @@ use std::{
 };
 
 use bytes::{Buf as _, Bytes, BytesMut};
-use covey_core::{Input, message::Message};
+use covey_node_logic::{Input, message::Message};
 use covey_types::{NodeId, wire};
 use futures::{AsyncRead, AsyncReadExt as _};
 use tokio::sync::mpsc;

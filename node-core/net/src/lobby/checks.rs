@@ -416,7 +416,7 @@ fn millis(time: Duration) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use covey_sim::corpus::check;
+    use covey_simulator::corpus::check;
 
     use super::*;
 

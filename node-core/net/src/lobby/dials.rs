@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, net::SocketAddr, time::Instant};
 
-use covey_core::{
+use covey_node_logic::{
     message::{DiscoveryMethod, Hello, LobbyRequest},
     outbox::DialFailure,
 };

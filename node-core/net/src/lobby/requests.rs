@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, net::IpAddr, time::Instant};
 
-use covey_core::{
+use covey_node_logic::{
     Input,
     message::{LobbyAnswer, LobbyFailure, LobbyRequest, Refusal},
 };

@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_core::message::DiscoveryMethod;
+use covey_node_logic::message::DiscoveryMethod;
 use covey_types::NodeId;
 use libp2p::Multiaddr;
 

@@ -3,7 +3,7 @@
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use covey_core::{
+use covey_node_logic::{
     Input,
     message::{GossipDelta, Publication},
     outbox::DialFailure,

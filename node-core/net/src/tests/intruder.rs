@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_core::Input;
+use covey_node_logic::Input;
 use covey_types::wire;
 use futures::{AsyncReadExt as _, AsyncWriteExt as _, StreamExt as _};
 use libp2p::{

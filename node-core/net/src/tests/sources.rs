@@ -6,7 +6,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_core::{
+use covey_node_logic::{
     Input,
     message::{DiscoveredNode, DiscoveryMethod},
 };

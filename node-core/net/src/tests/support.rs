@@ -8,7 +8,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use covey_core::{
+use covey_node_logic::{
     Input,
     message::{DetectorMessage, Hello, LivenessStamp, LobbyAnswer, LobbyRequest, Message},
 };

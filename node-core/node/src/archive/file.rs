@@ -5,13 +5,13 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use covey_core::outbox::ExportedState;
-use covey_os::{folder, volume};
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::ClusterState,
     coordination::{BarrierView, CounterView, DecisionView, LockView, VariableView},
     settings::SettingChange,
 };
+use covey_node_logic::outbox::ExportedState;
+use covey_os::{folder, volume};
 use covey_types::Wall;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

@@ -1,6 +1,6 @@
 //! Preview of a change of cluster.
 
-use covey_core::outbox::ExportedState;
+use covey_node_logic::outbox::ExportedState;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 

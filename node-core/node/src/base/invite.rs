@@ -3,7 +3,7 @@
 use std::{fmt, iter, str::FromStr};
 
 use base64::{Engine as _, engine::general_purpose::URL_SAFE_NO_PAD};
-use covey_core::records::InviteKey;
+use covey_node_logic::records::InviteKey;
 use covey_types::ClusterId;
 
 /// Invite link: the cluster, a generated secret, and the addresses of the inviting node.

@@ -5,7 +5,7 @@ mod repeats;
 
 use std::{env, io, sync::OnceLock};
 
-use covey_state::settings::Level;
+use covey_cluster_logic::settings::Level;
 use parking_lot::Mutex;
 pub(crate) use recent::{MAX_RECENT_LEN, newest_lines};
 use repeats::FoldingLogWriter;

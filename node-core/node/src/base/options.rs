@@ -9,9 +9,9 @@ use std::{
     time::Duration,
 };
 
-use covey_core::{Node, event_store::Retention};
+use covey_cluster_logic::settings::{SettingScope, setting};
 use covey_net::{DEFAULT_FABRIC_PORT, DEFAULT_LOBBY_PORT, SourceScope};
-use covey_state::settings::{SettingScope, setting};
+use covey_node_logic::{Node, event_store::Retention};
 use covey_types::{Name, agent::ProgramPolicy, node_summary::NodeSummary};
 use serde::{Deserialize, Deserializer};
 
@@ -29,7 +29,7 @@ pub struct StartOptions {
     /// Folder of the identity, the store and the agents.
     #[serde(skip)]
     pub data_dir: PathBuf,
-    /// Program that supervises agent processes; default: [`covey_host::GuardProgram::installed`].
+    /// Program that supervises agent processes; default: [`covey_runner::GuardProgram::installed`].
     #[serde(skip)]
     pub guard: Option<PathBuf>,
     /// `true` for a node of the demo, which ignores the networks and model servers of its machine.

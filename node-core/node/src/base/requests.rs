@@ -2,8 +2,8 @@
 
 use std::{fmt, sync::Arc, time::Duration};
 
-use covey_core::{Command, CommandError, CommandOutcome, Node};
-use covey_state::settings::Values;
+use covey_cluster_logic::settings::Values;
+use covey_node_logic::{Command, CommandError, CommandOutcome, Node};
 use covey_types::NodeId;
 use tokio::{
     sync::{mpsc, oneshot},
@@ -38,7 +38,7 @@ pub(crate) enum DriverRequest {
     /// Leaves gracefully, then stops.
     Stop { reason: String },
     /// Like [`Self::Stop`], but leaves stacks running.
-    Detach { reason: String, kind: covey_core::supervision::DetachReason },
+    Detach { reason: String, kind: covey_node_logic::supervision::DetachReason },
     /// Stops without a graceful leave, like a crash.
     Kill,
     /// Panics, for tests.

@@ -7,12 +7,12 @@
 
 use std::{collections::BTreeSet, future::pending, sync::Arc};
 
-use covey_core::Input;
-use covey_raft::{ConsensusHandle, MembershipSnapshot, PROPOSE_TIMEOUT, ProposeError, RaftGroup};
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::{ApplyResponse, ClusterState, Proposal, StatePart},
     request_key::IdempotencyKey,
 };
+use covey_node_logic::Input;
+use covey_raft::{ConsensusHandle, MembershipSnapshot, PROPOSE_TIMEOUT, ProposeError, RaftGroup};
 use covey_types::{ClusterId, NodeId};
 use tokio::sync::{mpsc, watch};
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_core::Input;
+use covey_node_logic::Input;
 use covey_os::{clock, timer::Ticker};
 use tokio::{sync::mpsc, time::sleep};
 

@@ -121,7 +121,7 @@ pub(crate) fn check_corpus<R: TunnelRequest + std::fmt::Debug>() {
     let write = |request: &R| wire::to_bytes(request).unwrap();
     let read = |bytes| wire::from_bytes(bytes).ok();
     let name = format!("{}_tunnel", R::NAME);
-    covey_sim::corpus::check(&name, |from| R::deserialize(from), write, read);
+    covey_simulator::corpus::check(&name, |from| R::deserialize(from), write, read);
 }
 
 #[cfg(test)]

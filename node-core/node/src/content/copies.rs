@@ -9,8 +9,8 @@ use std::{
     time::Duration,
 };
 
-use covey_content::{ContentError, ContentStore};
-use covey_core::{Node, records::SharedValue, supervision::placement::steward};
+use covey_blobs::{ContentError, ContentStore};
+use covey_node_logic::{Node, records::SharedValue, supervision::placement::steward};
 use covey_types::{
     ContentId, NodeId,
     agent::{AgentSpec, Program, Runtime},

@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-use covey_content::{ContentError, ContentStore, ObjectId};
+use covey_blobs::{ContentError, ContentStore, ObjectId};
 use covey_net::Tunnel;
 use covey_types::{ContentId, NodeId};
 use futures::{StreamExt as _, stream::FuturesUnordered};
@@ -299,7 +299,7 @@ async fn read_object(tunnel: &mut Tunnel) -> io::Result<Option<Vec<u8>>> {
 
 #[cfg(test)]
 mod tests {
-    use covey_content::FileChunk;
+    use covey_blobs::FileChunk;
     use tokio::io::AsyncWriteExt as _;
 
     use super::*;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_content::{ContentError, ContentStore};
+use covey_blobs::{ContentError, ContentStore};
 use covey_os::entropy;
 use covey_types::NodeId;
 use tokio::time::{Instant, sleep};

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use covey_core::{
+use covey_node_logic::{
     Command,
     node::{AgentView, PlacementView},
     problems::Operation,

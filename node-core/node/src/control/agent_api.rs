@@ -5,11 +5,11 @@ mod people;
 use std::{path::PathBuf, sync::OnceLock};
 
 use bytes::Bytes;
-use covey_core::Node;
-use covey_host::{
+use covey_node_logic::Node;
+use covey_os::task::TaskSet;
+use covey_runner::{
     AgentIdentity, AgentSecrets, FetchError, HostQuestion, NodeApi, NodeApiError, NodeApiResult,
 };
-use covey_os::task::TaskSet;
 use covey_types::{
     ContentId, Name, NodeId,
     agent::DataStart,

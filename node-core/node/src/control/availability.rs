@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use covey_core::{
+use covey_node_logic::{
     Node,
     records::{SharedKey, SharedValue},
 };

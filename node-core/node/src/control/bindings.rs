@@ -6,7 +6,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use covey_core::{
+use covey_node_logic::{
     node::{AgentView, NodeView, StatusView},
     pairing::PairingView,
     registry::ChangeView,

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use covey_core::{Command, CommandOutcome, Node};
-use covey_host::{AgentIdentity, JobIdentity, ProgramIdentity};
-use covey_store::Store;
+use covey_database::Store;
+use covey_node_logic::{Command, CommandOutcome, Node};
+use covey_runner::{AgentIdentity, JobIdentity, ProgramIdentity};
 use covey_types::{Name, trace::TraceContext};
 
 use super::{ApiResult, ErrorCode};

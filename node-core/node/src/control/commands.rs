@@ -7,19 +7,7 @@
 
 #![expect(unused_qualifications, reason = "a row names the module of its handler")]
 
-use covey_core::{
-    migration::{PlanView, RebalancePreview},
-    node::{
-        AgentView, FailoverTargetView, ImagesView, NodeView, PlacementView, SpecVersionView,
-        StatusView, SuccessionView,
-    },
-    pairing::PairingView,
-    registry::{MemberView, NameCount, NamePage, NameQuery, NamespaceView},
-    secrets::SecretView,
-};
-use covey_import::{ClusterFile, FileDiff, ImportComparison, ImportPlan};
-use covey_raft::{AgentLeaseView, CoordinationView, RecoveryPreview};
-use covey_state::{
+use covey_cluster_logic::{
     balancer::{BalancerView, JobView, PreviewView, TaskPage, TaskView, TasksWaited},
     economics::{
         allowance::AllowanceView,
@@ -33,6 +21,18 @@ use covey_state::{
     settings::{SettingEdit, SettingsVersionView},
     workflows::{WorkflowRow, WorkflowView},
 };
+use covey_import::{ClusterFile, FileDiff, ImportComparison, ImportPlan};
+use covey_node_logic::{
+    migration::{PlanView, RebalancePreview},
+    node::{
+        AgentView, FailoverTargetView, ImagesView, NodeView, PlacementView, SpecVersionView,
+        StatusView, SuccessionView,
+    },
+    pairing::PairingView,
+    registry::{MemberView, NameCount, NamePage, NameQuery, NamespaceView},
+    secrets::SecretView,
+};
+use covey_raft::{AgentLeaseView, CoordinationView, RecoveryPreview};
 use covey_types::{
     agent::{AgentSpec, difference::FieldChange},
     certificate::Role,

@@ -9,7 +9,7 @@ mod variable;
 
 use std::time::Duration;
 
-use covey_state::coordination::{CoordinationCommand, CoordinationResponse, DecisionView};
+use covey_cluster_logic::coordination::{CoordinationCommand, CoordinationResponse, DecisionView};
 use covey_types::{Name, lease::LockKey};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -163,11 +163,11 @@ fn check_wait(ms: Option<u64>) -> ApiResult<Duration> {
 
 #[cfg(test)]
 mod tests {
-    use covey_raft::ProposeError;
-    use covey_state::{
+    use covey_cluster_logic::{
         cluster_state::{ApplyError, KeyError},
         request_key::IdempotencyKey,
     };
+    use covey_raft::ProposeError;
 
     use super::*;
     use crate::control::ApiError;

@@ -2,9 +2,9 @@
 
 use std::{fmt, sync::Arc, time::Duration};
 
-use covey_core::{Command, CommandOutcome};
+use covey_cluster_logic::request_key::IdempotencyKey;
+use covey_node_logic::{Command, CommandOutcome};
 use covey_raft::Freshness;
-use covey_state::request_key::IdempotencyKey;
 use covey_types::certificate::Role;
 use parking_lot::Mutex;
 use serde_json::Value;

@@ -1,6 +1,6 @@
 //! Commands about the devices that may open the panel of this node, and the rights of these devices.
 
-use covey_core::Command;
+use covey_node_logic::Command;
 use covey_os::clock;
 use covey_types::{
     Name, Wall,

@@ -8,8 +8,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use covey_host::HostConfig;
 use covey_os::{folder, volume};
+use covey_runner::HostConfig;
 use serde::{Deserialize, Serialize};
 
 use super::Token;

@@ -5,12 +5,12 @@ mod causes;
 mod operations;
 mod sentences;
 
-use covey_core::message::Refusal;
-use covey_state::{
+use covey_cluster_logic::{
     balancer::TaskError, coordination::CoordinationError, economics::EconomicsError,
     guard::GuardError, questions::QuestionError, schedules::ScheduleError, sessions::SessionError,
     settings::SettingsError, workflows::WorkflowError,
 };
+use covey_node_logic::message::Refusal;
 use covey_types::{Name, NodeId, certificate::Role, event::EventId, secret::SecretName};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

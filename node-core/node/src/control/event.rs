@@ -10,7 +10,7 @@ use std::{
     time::Duration,
 };
 
-use covey_core::{Command, CommandOutcome, event_store::EventLag};
+use covey_node_logic::{Command, CommandOutcome, event_store::EventLag};
 use covey_types::{
     Name, NodeId, Wall,
     event::{AppEvent, EventClass, EventId, EventKind, EventNameError, EventRecord, EventType},
@@ -19,7 +19,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use ts_rs::TS;
 
-pub use covey_store::{EventCheck, EventGap, EventOrder, EventOrigin};
+pub use covey_database::{EventCheck, EventGap, EventOrder, EventOrigin};
 pub(super) use stored::{follow, statistics};
 pub use subscription::*;
 
@@ -211,7 +211,7 @@ impl EventQuery {
     /// Default number of events in a page.
     pub const DEFAULT_LIMIT: u32 = 100;
     /// Maximum number of events in a page.
-    pub const MAX_LIMIT: u32 = covey_store::StoreEventQuery::MAX_LIMIT;
+    pub const MAX_LIMIT: u32 = covey_database::StoreEventQuery::MAX_LIMIT;
 }
 
 impl FollowEvents {

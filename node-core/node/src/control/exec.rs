@@ -1,6 +1,6 @@
 //! Commands that run a program in a running agent, and exchange its input and output.
 
-use covey_core::node::AgentView;
+use covey_node_logic::node::AgentView;
 use covey_types::{
     Name,
     agent::AgentPhase,

@@ -1,8 +1,8 @@
 //! Report on a member that was lost or stolen, before and after its removal.
 
-use covey_core::{Node, node::Exposure};
+use covey_cluster_logic::cluster_state::ClusterState;
 use covey_import::{ExistingAgent, PlainPasswords};
-use covey_state::cluster_state::ClusterState;
+use covey_node_logic::{Node, node::Exposure};
 use covey_types::{Name, NodeId};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

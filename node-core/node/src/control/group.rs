@@ -1,6 +1,6 @@
 //! Commands about groups of owners and about namespaces.
 
-use covey_core::{
+use covey_node_logic::{
     Command, Node,
     registry::{MemberView, NameCommand, NamespaceView},
 };

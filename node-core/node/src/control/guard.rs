@@ -1,6 +1,6 @@
 //! Commands about circuit breakers, bulkheads and rate limits.
 
-use covey_state::guard::{GuardView, RateReset};
+use covey_cluster_logic::guard::{GuardView, RateReset};
 use covey_types::Name;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

@@ -1,6 +1,6 @@
 //! Commands about the certificates for HTTPS. No command returns a private key.
 
-use covey_core::{Command, records::TlsAuthority};
+use covey_node_logic::{Command, records::TlsAuthority};
 use covey_os::clock;
 use covey_types::{
     Wall,

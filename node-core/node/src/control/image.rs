@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, node::ImagesView};
-use covey_host::{LoginCheck, RegistryLogin};
+use covey_node_logic::{Command, node::ImagesView};
+use covey_runner::{LoginCheck, RegistryLogin};
 use covey_types::{
     Name,
     agent::{

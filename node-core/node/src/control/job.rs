@@ -1,8 +1,8 @@
 //! Commands about jobs, and the messages of a client that runs them.
 
-use covey_host::{JobSpool, JobStream, OutputFrame};
+use covey_cluster_logic::balancer::{JobClass, JobView, NewTask, TaskPhase};
 use covey_os::task::Task;
-use covey_state::balancer::{JobClass, JobView, NewTask, TaskPhase};
+use covey_runner::{JobSpool, JobStream, OutputFrame};
 use covey_types::{Name, certificate::Role, job::JobSpec};
 use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
@@ -178,7 +178,7 @@ pub(super) async fn get(control: &Control, request: GetJob) -> ApiResult<JobView
         control.caller.task_client.apply_reservations(&mut candidates)?;
         let is_busy = candidates.values().any(|candidates| !candidates.is_empty());
 
-        let members = control.caller.read(covey_core::Node::nodes).await?;
+        let members = control.caller.read(covey_node_logic::Node::nodes).await?;
         let consensus = &control.node.parts.consensus;
         let obstacles = suitable.iter().filter_map(|it| held_by_other(consensus, it.node, view.by));
         let reservation = obstacles.min_by_key(|it| it.end).map(|it| describe(&it, &members));

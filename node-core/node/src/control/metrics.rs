@@ -13,7 +13,7 @@ mod window;
 
 use std::collections::BTreeSet;
 
-use covey_core::{
+use covey_node_logic::{
     monitor::{Metric, MetricSource, MetricUnit},
     node::NodeState,
 };

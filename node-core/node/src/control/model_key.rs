@@ -1,6 +1,6 @@
 //! Commands about the keys with which people and programs use the models, on every member.
 
-use covey_core::{
+use covey_node_logic::{
     Command,
     node::{ModelKeyCommand, ModelKeyState},
 };

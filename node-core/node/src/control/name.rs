@@ -2,13 +2,13 @@
 
 use std::time::Duration;
 
-use covey_core::{
+use covey_cluster_logic::{cluster_state::ClusterState, name_leases::NameLease};
+use covey_node_logic::{
     Command, CommandError, CommandOutcome,
     outbox::{NameError, NameOutcome, NameOwner, Route},
     registry::{NameCommand, NameCount, NamePage, NameQuery, NameTerm},
 };
 use covey_raft::Freshness;
-use covey_state::{cluster_state::ClusterState, name_leases::NameLease};
 use covey_types::{Epoch, Name, NodeId, metadata::Metadata, name_claim::NameBackend};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use covey_core::{
+use covey_node_logic::{
     Command,
     node::{FailoverTargetView, NodeState, NodeView, SuccessionView},
     problems::Operation,
@@ -150,7 +150,7 @@ pub(super) async fn revoke(control: &Control, request: RevokeMember) -> ApiResul
 }
 
 pub(super) async fn succession(control: &Control, _: GetSuccession) -> ApiResult<SuccessionView> {
-    Ok(control.node.read(covey_core::Node::succession).await?)
+    Ok(control.node.read(covey_node_logic::Node::succession).await?)
 }
 
 pub(super) async fn accept_successor(control: &Control, request: AcceptSuccessor) -> ApiResult<()> {

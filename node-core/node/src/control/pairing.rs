@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, CommandOutcome, message::Refusal};
+use covey_node_logic::{Command, CommandOutcome, message::Refusal};
 use covey_os::clock;
 use covey_types::{ClusterId, DurationExt as _, NodeId, Wall, certificate::Role};
 use serde::{Deserialize, Serialize};
@@ -39,7 +39,7 @@ pub struct RequestJoin {
 pub struct Accept {
     pub node: NodeId,
     /// Role of the new member; default
-    /// [`StatusView::default_role`](covey_core::node::StatusView::default_role).
+    /// [`StatusView::default_role`](covey_node_logic::node::StatusView::default_role).
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]
     pub role: Option<Role>,
@@ -71,7 +71,7 @@ pub struct Dialled {
 #[serde(deny_unknown_fields)]
 pub struct Invite {
     /// Role of the new member; default
-    /// [`StatusView::default_role`](covey_core::node::StatusView::default_role), or operator while
+    /// [`StatusView::default_role`](covey_node_logic::node::StatusView::default_role), or operator while
     /// another invite admits an admin. The default for a join key is worker.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[ts(optional)]

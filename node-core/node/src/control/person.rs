@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use covey_os::clock;
-use covey_raft::{PROPOSE_TIMEOUT, Primitives, ProposeError, RaftGroup};
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::{ApplyResponse, ClusterState, StatePart},
     questions::{
         AnswerForm, PersonQuestion, QuestionCommand, QuestionError, QuestionPlan, QuestionResponse,
@@ -12,6 +10,8 @@ use covey_state::{
     },
     request_key::IdempotencyKey,
 };
+use covey_os::clock;
+use covey_raft::{PROPOSE_TIMEOUT, Primitives, ProposeError, RaftGroup};
 use covey_types::{ClusterId, NodeId, certificate::Role, time::Wall};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;

@@ -2,7 +2,7 @@
 
 mod delivery;
 
-use covey_core::{
+use covey_node_logic::{
     Command,
     monitor::AlertThresholds,
     problems::{ProblemCommand, ProblemKey},

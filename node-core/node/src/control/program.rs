@@ -1,6 +1,6 @@
 //! Rights of programs that use the control interface with their own access token.
 
-use covey_host::{JobIdentity, ProgramIdentity};
+use covey_runner::{JobIdentity, ProgramIdentity};
 use covey_types::{
     agent::{Isolation, ProgramPolicy},
     certificate::Role,

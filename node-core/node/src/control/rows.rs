@@ -7,12 +7,12 @@ use std::{
     sync::Arc,
 };
 
-use covey_core::{
+use covey_cluster_logic::settings::SettingsVersionView;
+use covey_node_logic::{
     node::{AgentView, NodeView, StatusView},
     pairing::PairingView,
     registry::ChangeView,
 };
-use covey_state::settings::SettingsVersionView;
 use covey_types::{
     Name, NodeId,
     agent::LogLine,

@@ -2,9 +2,7 @@
 
 use std::iter::successors;
 
-use covey_os::clock;
-use covey_raft::{PROPOSE_TIMEOUT, ProposeError};
-use covey_state::{
+use covey_cluster_logic::{
     balancer::{JobClass, NewTask, QueueError, TaskPayload, Tasks},
     cluster_state::{ApplyResponse, ClusterState},
     schedules::{
@@ -12,6 +10,8 @@ use covey_state::{
         ScheduleResponse, ScheduledRun,
     },
 };
+use covey_os::clock;
+use covey_raft::{PROPOSE_TIMEOUT, ProposeError};
 use covey_types::{Name, NodeId, Wall, job::JobSpec};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

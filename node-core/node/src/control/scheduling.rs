@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_core::{
+use covey_node_logic::{
     Command, Node,
     migration::{PlanView, Rebalance, RebalancePreview},
     problems::Operation,

@@ -1,8 +1,8 @@
 //! Commands about secrets. No command returns a value.
 
-use covey_core::{Command, Node, secrets::SecretView};
+use covey_cluster_logic::settings::conceal_credentials;
+use covey_node_logic::{Command, Node, secrets::SecretView};
 use covey_os::entropy;
-use covey_state::settings::conceal_credentials;
 use covey_types::{
     Name,
     audience::Audience,

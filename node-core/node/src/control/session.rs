@@ -5,7 +5,7 @@ mod participants;
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_state::sessions::{
+use covey_cluster_logic::sessions::{
     FailurePolicy, PROTOCOLS, ParticipantRecordView, ProtocolView, SessionCommand, SessionError,
     SessionFeedback, SessionOptions, SessionPlan, SessionPriority, SessionResponse, SessionRow,
     SessionView, protocol,

@@ -1,6 +1,8 @@
 //! Commands about settings.
 
-use covey_state::settings::{SettingChange, SettingEdit, SettingsCommand, SettingsVersionView};
+use covey_cluster_logic::settings::{
+    SettingChange, SettingEdit, SettingsCommand, SettingsVersionView,
+};
 use covey_types::Name;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

@@ -5,7 +5,7 @@ mod table;
 
 use std::time::Duration;
 
-use covey_core::{
+use covey_node_logic::{
     Node,
     registry::{ChangeKind, ChangeView},
 };

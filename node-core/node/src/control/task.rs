@@ -4,7 +4,7 @@ mod balancer;
 
 use std::time::Duration;
 
-use covey_state::{
+use covey_cluster_logic::{
     balancer::{
         JobQueue, NewTask, Pay, Queue, TaskCommand, TaskFilter, TaskPage, TaskPayload, TaskPhase,
         TaskView, Tasks, TasksWaited,
@@ -266,7 +266,7 @@ fn validate_key(key: &IdempotencyKey) -> ApiResult<IdempotencyKey> {
 
 /// Returns the queue of the tasks that require `capabilities`.
 fn queue(capabilities: &[String]) -> ApiResult<Queue> {
-    Queue::from_words(capabilities).map_err(|_error: covey_state::balancer::QueueError| {
+    Queue::from_words(capabilities).map_err(|_error: covey_cluster_logic::balancer::QueueError| {
         ErrorCode::bad_value("capabilities", capabilities.join("+")).into()
     })
 }

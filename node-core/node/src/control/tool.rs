@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use covey_core::Node;
+use covey_node_logic::Node;
 use covey_types::{Name, agent::McpOptions};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use covey_core::{
+use covey_node_logic::{
     Command,
     node::{SpecVersionState, SpecVersionView},
 };

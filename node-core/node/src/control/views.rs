@@ -1,6 +1,6 @@
 //! Commands that read the current view.
 
-use covey_core::{
+use covey_node_logic::{
     node::{AgentView, NodeView, StatusView},
     pairing::PairingView,
 };

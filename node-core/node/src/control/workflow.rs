@@ -7,15 +7,15 @@ use std::{
     time::Duration,
 };
 
-use covey_import::Yaml;
-use covey_raft::ProposeError;
-use covey_state::{
+use covey_cluster_logic::{
     balancer::{JobClass, NewTask},
     workflows::{
         ITEM, StepCondition, StepPlan, WorkflowCommand, WorkflowError, WorkflowPlan, WorkflowRow,
         WorkflowView, shell_line,
     },
 };
+use covey_import::Yaml;
+use covey_raft::ProposeError;
 use covey_types::{Name, certificate::Role, job::JobSpec};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};

@@ -6,11 +6,11 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use covey_raft::{PROPOSE_TIMEOUT, ProposeError};
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::{ClusterState, StatePart},
     questions::QuestionCommand,
 };
+use covey_raft::{PROPOSE_TIMEOUT, ProposeError};
 use tokio::time::sleep;
 
 use crate::base::{Base, stewardship::Stewardship};
@@ -68,7 +68,7 @@ fn has_deadline(state: &ClusterState) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use covey_state::cluster_state::ProposalEntry;
+    use covey_cluster_logic::cluster_state::ProposalEntry;
     use covey_types::{NodeId, Wall};
 
     use super::*;

@@ -1,10 +1,10 @@
 //! Steward of questions to people: proposes the end of each question after its deadline.
 //!
-//! The replicated state machine is `covey_state::questions`.
+//! The replicated state machine is `covey_cluster_logic::questions`.
 
 use std::time::Duration;
 
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::StatePart,
     questions::{QuestionCommand, Questions},
 };

@@ -1,6 +1,6 @@
 //! Steward of sessions: calls the participants, and proposes their responses and the deadlines.
 //!
-//! The replicated state machine is `covey_state::sessions`. The steward is stateless: a successor
+//! The replicated state machine is `covey_cluster_logic::sessions`. The steward is stateless: a successor
 //! calls the participants without a logged response again, under the same idempotency keys, so an
 //! agent that has responded repeats its response without handling the call twice. A model
 //! is asked again. People respond through questions, without the steward.

@@ -3,15 +3,15 @@
 use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use covey_core::Input;
-use covey_host::{HostEvent, LocalCallError};
-use covey_net::{FrameSink, Net, SendError, TrafficClass, Tunnel};
-use covey_os::task::TaskSet;
-use covey_raft::{ConsensusHandle, ProposeError, RaftTransport};
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::{ApplyError, ApplyResponse, Assertion, ClusterState, Proposal, SigningContext},
     guard::{Quota, QuotaRequest, QuotaState, TokenGrant},
 };
+use covey_net::{FrameSink, Net, SendError, TrafficClass, Tunnel};
+use covey_node_logic::Input;
+use covey_os::task::TaskSet;
+use covey_raft::{ConsensusHandle, ProposeError, RaftTransport};
+use covey_runner::{HostEvent, LocalCallError};
 use covey_types::{
     Epoch, Name, NodeId,
     agent::{LogFilter, LogLine},
@@ -126,13 +126,17 @@ impl FrameTransport for Net {
 }
 
 /// Converts the address book of the networks for the store.
-pub(super) fn to_store(book: Vec<covey_net::PeerAddresses>) -> Vec<covey_store::StoredAddresses> {
+pub(super) fn to_store(
+    book: Vec<covey_net::PeerAddresses>,
+) -> Vec<covey_database::StoredAddresses> {
     book.into_iter().map(|peer| (peer.node, peer.lobby, peer.fabric)).collect()
 }
 
 /// Converts the stored address book for the networks.
-pub(crate) fn from_store(book: &[covey_store::StoredAddresses]) -> Vec<covey_net::PeerAddresses> {
-    let to_addresses = |(node, lobby, fabric): &covey_store::StoredAddresses| {
+pub(crate) fn from_store(
+    book: &[covey_database::StoredAddresses],
+) -> Vec<covey_net::PeerAddresses> {
+    let to_addresses = |(node, lobby, fabric): &covey_database::StoredAddresses| {
         covey_net::PeerAddresses { node: *node, lobby: lobby.clone(), fabric: fabric.clone() }
     };
     book.iter().map(to_addresses).collect()
@@ -154,7 +158,7 @@ impl Agents for HostedAgents {
             begun: start_signal,
             trace,
         } = message;
-        let call = covey_host::LocalCall {
+        let call = covey_runner::LocalCall {
             method,
             params,
             deadline,

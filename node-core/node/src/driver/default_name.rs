@@ -1,6 +1,6 @@
 //! Default name of a node: the host name of its machine.
 
-use covey_core::Node;
+use covey_node_logic::Node;
 
 /// Name of a machine whose host name tells a person nothing.
 const FALLBACK: &str = "computer";

@@ -2,7 +2,7 @@
 
 use std::{io, sync::Arc};
 
-use covey_core::{
+use covey_node_logic::{
     CommandError, CommandOutcome, Effect, Input,
     outbox::{ExportedState, StoreRecord},
 };

@@ -6,15 +6,15 @@ use std::{
     time::Duration,
 };
 
-use covey_core::{
+use covey_cluster_logic::cluster_state::LeaseUpdate;
+use covey_database::StoreEvent;
+use covey_net::{DuplicateIdentity, PeerAddresses};
+use covey_node_logic::{
     Command, CommandError, CommandOutcome, Input, Node, membership::Loss, message::Message,
     migration::Migration,
 };
-use covey_net::{DuplicateIdentity, PeerAddresses};
 use covey_os::{clock::Clock, entropy, timer};
 use covey_raft::{MembershipSnapshot, PeerLoss, PeerProgress};
-use covey_state::cluster_state::LeaseUpdate;
-use covey_store::StoreEvent;
 use covey_types::{
     Name, NodeId, Ticket, lease::LockKey, limits::TIMER_SLACK, node_summary::MachineLoad,
 };

@@ -5,10 +5,10 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use covey_host::SampleError;
+use covey_database::StoreError;
 use covey_net::NetError;
 use covey_os::{entropy::EntropyError, folder};
-use covey_store::StoreError;
+use covey_runner::SampleError;
 
 use super::{
     identity::IdentityError,
@@ -69,7 +69,7 @@ pub(crate) fn open_folder(options: &StartOptions) -> Result<Lock, StartError> {
     let path = &options.data_dir;
 
     // This check comes first, because even taking the lock writes to the folder.
-    if let Some(format) = covey_store::outdated_format(&options.path(DATABASE)) {
+    if let Some(format) = covey_database::outdated_format(&options.path(DATABASE)) {
         return Err(StartError::Outdated { path: path.clone(), format });
     }
 

@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-use covey_core::Input;
-use covey_host::HostEvent;
+use covey_database::StoreEvent;
 use covey_net::NetEvent;
-use covey_store::StoreEvent;
+use covey_node_logic::Input;
+use covey_runner::HostEvent;
 use tokio::{
     sync::mpsc::{self, error::TryRecvError},
     time::{Instant, sleep_until},

@@ -3,18 +3,18 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use covey_core::Input;
-use covey_host::Host;
+use covey_cluster_logic::{
+    cluster_state::{ApplyError, ApplyResponse, LeaseUpdate, NameCommandError, Voters},
+    coordination::{CoordinationCommand, CoordinationError, CoordinationResponse},
+    name_leases,
+};
+use covey_node_logic::Input;
 use covey_os::{
     clock::{self, Clock},
     task::TaskSet,
 };
 use covey_raft::{ConsensusHandle, PROPOSE_TIMEOUT, ProposeError};
-use covey_state::{
-    cluster_state::{ApplyError, ApplyResponse, LeaseUpdate, NameCommandError, Voters},
-    coordination::{CoordinationCommand, CoordinationError, CoordinationResponse},
-    name_leases,
-};
+use covey_runner::Host;
 use covey_types::{
     Epoch, Name, Ticket,
     lease::{LeaseHolder, LockKey, LockKind},

@@ -2,14 +2,14 @@
 
 use std::{sync::Arc, time::Duration};
 
-use covey_core::Input;
-use covey_os::task::TaskSet;
-use covey_raft::{ConsensusHandle, ProposeError, RaftGroup};
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::StatePart,
     coordination::CoordinationCommand,
     name_leases::{NameLease, NameLeases},
 };
+use covey_node_logic::Input;
+use covey_os::task::TaskSet;
+use covey_raft::{ConsensusHandle, ProposeError, RaftGroup};
 use covey_types::{Name, NodeId, lease::LockKey};
 use tokio::{sync::mpsc, time::Instant};
 

@@ -2,11 +2,11 @@
 
 use std::{net::IpAddr, path::PathBuf, sync::Arc};
 
-use covey_host::Host;
+use covey_database::Store;
 use covey_net::Net;
 use covey_os::task::{TaskPanic, TaskSet};
 use covey_raft::ConsensusHandle;
-use covey_store::Store;
+use covey_runner::Host;
 
 use super::NameLeaseClock;
 use crate::{

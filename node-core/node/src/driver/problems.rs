@@ -13,11 +13,11 @@ mod survivor;
 
 use std::time::Duration;
 
-use covey_core::{
+use covey_cluster_logic::cluster_state::ClusterState;
+use covey_node_logic::{
     Node,
     problems::{ProblemKind, ProblemView, Remedy},
 };
-use covey_state::cluster_state::ClusterState;
 use covey_types::{alert::Subject, node_summary::DiskState};
 use tokio::time::Instant;
 

@@ -6,8 +6,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use covey_database::{QuarantineDatabaseError, QuarantinedDatabase};
 use covey_os::clock;
-use covey_store::{QuarantineDatabaseError, QuarantinedDatabase};
 use covey_types::NodeId;
 
 use super::{
@@ -45,7 +45,7 @@ pub async fn quarantine_database(
     let _lock = open_folder(options)?;
     let key = identity::load_or_create(&identity).map_err(StartError::from)?;
     let me = NodeId(key.verifying_key().to_bytes());
-    Ok(covey_store::quarantine_database(&options.path(DATABASE), me, clock::wall()).await?)
+    Ok(covey_database::quarantine_database(&options.path(DATABASE), me, clock::wall()).await?)
 }
 
 /// Moves the stores that a later version wrote to a new folder, and returns that folder. The next
@@ -65,7 +65,7 @@ pub async fn quarantine_later_stores(
     let key = identity::load_or_create(&identity).map_err(StartError::from)?;
     let me = NodeId(key.verifying_key().to_bytes());
     let target = options.path(&format!("later-version-{}", clock::wall().0));
-    covey_store::quarantine_later_stores(&database, &group, me, &target).await?;
+    covey_database::quarantine_later_stores(&database, &group, me, &target).await?;
     Ok(target)
 }
 

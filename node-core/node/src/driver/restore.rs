@@ -1,13 +1,13 @@
 //! State of a starting node: its stored state, and the options that change it.
 
-use covey_core::{
+use covey_cluster_logic::settings::Values;
+use covey_node_logic::{
     Command, Node, Restore,
     node::{Machine, StoredState},
     pairing::PairingSettings,
     records::Profile,
 };
 use covey_os::{clock::Clock, entropy};
-use covey_state::settings::Values;
 use covey_types::Incarnation;
 use ed25519_dalek::SigningKey;
 

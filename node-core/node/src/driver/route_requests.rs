@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use covey_core::{node::AgentView, outbox::Route};
+use covey_node_logic::{node::AgentView, outbox::Route};
 use covey_types::{Epoch, Name, NodeId, agent::AgentPhase};
 
 use crate::rpc::{PreviousAttempt, RouteError, RouteRequest};

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use covey_core::{Command, outbox::Entrance};
+use covey_node_logic::{Command, outbox::Entrance};
 use covey_os::task::catch_panic;
 use tokio::{sync::watch, task::spawn_blocking, time::Instant};
 

@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use covey_core::{
+use covey_node_logic::{
     Node,
     node::{AgentView, NodeView},
 };

@@ -2,7 +2,7 @@
 
 use std::{net::IpAddr, sync::Arc};
 
-use covey_core::Input;
+use covey_node_logic::Input;
 use tokio::{sync::mpsc, task::JoinSet};
 
 /// Probes in progress; they end with the event loop.

@@ -2,12 +2,12 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use covey_core::{
+use covey_cluster_logic::{cluster_state::ClusterState, questions::OpenQuestionView};
+use covey_node_logic::{
     Node,
     node::{AgentView, StatusView},
 };
 use covey_raft::ConsensusHandle;
-use covey_state::{cluster_state::ClusterState, questions::OpenQuestionView};
 use covey_types::{Name, event::EventRecord, hlc::Stamp};
 use tokio::{sync::watch, time::Instant};
 

@@ -31,11 +31,11 @@ use axum::{
     routing::{any, get, post},
     serve::{Listener as _, ListenerExt as _},
 };
+use covey_cluster_logic::guard::GuardError;
 use covey_os::{
     entropy::{self, EntropyError},
     task::{Task, TaskSet},
 };
-use covey_state::guard::GuardError;
 use covey_types::{agent::Port, ids::unhex};
 use hyper::service::Service as _;
 use hyper_util::service::TowerToHyperService;

@@ -1,6 +1,6 @@
 //! Task that stores state changes of circuit breakers as events.
 
-use covey_core::Command;
+use covey_node_logic::Command;
 
 use super::Guard;
 use crate::base::{Base, requests::DriverRequest};

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use covey_host::sharded::{NameMap, Sharded};
-use covey_state::guard::{Breaker, Bulkhead, BulkheadRule};
+use covey_cluster_logic::guard::{Breaker, Bulkhead, BulkheadRule};
+use covey_runner::sharded::{NameMap, Sharded};
 use covey_types::{Instant, Name, NodeId};
 use parking_lot::{Mutex, MutexGuard, RwLock};
 use tokio::sync::oneshot;

@@ -10,8 +10,7 @@ use std::{
 };
 
 use arc_swap::ArcSwap;
-use covey_os::{clock::Clock, task::TaskSet};
-use covey_state::{
+use covey_cluster_logic::{
     guard::{
         self, BreakerChange, BreakerPhase, BreakerRule, BreakerState, BulkheadEntry, BulkheadFull,
         BulkheadRule, GateView, GuardError, GuardView, Limiter, OpenPeriod, Quota, QuotaRequest,
@@ -19,6 +18,7 @@ use covey_state::{
     },
     settings::Values,
 };
+use covey_os::{clock::Clock, task::TaskSet};
 use covey_types::{Instant, Name, NodeId};
 use futures::future::BoxFuture;
 use parking_lot::{Mutex, MutexGuard};

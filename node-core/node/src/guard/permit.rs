@@ -1,6 +1,6 @@
 //! Permits for admitted calls.
 
-use covey_state::guard::{
+use covey_cluster_logic::guard::{
     BreakerChange, BulkheadFull, CallPass, CallResult, OpenPeriod, QueueTicket,
 };
 use covey_types::Instant;

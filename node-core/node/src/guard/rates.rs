@@ -1,6 +1,6 @@
 //! Enforcement of rate limits.
 
-use covey_state::guard::{
+use covey_cluster_logic::guard::{
     CallerCounters, GuardError, Limiter, QuotaRequest, RateLimited, RateReset, RateRule, RateRules,
     RateScope, RateSharing, RateView, Shortage, TokenDecision, TokenDraw, rate_key,
 };

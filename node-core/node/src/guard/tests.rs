@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use covey_state::{
+use covey_cluster_logic::{
     guard::{self, GuardError, Quota, QuotaRequest, QuotaState, Quotas, Shortage, TokenGrant},
     settings::Values,
 };

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use covey_state::guard::BreakerChange;
+use covey_cluster_logic::guard::BreakerChange;
 use covey_types::{
     Name,
     event::{BreakerTransition, EventKind},

@@ -1,6 +1,6 @@
 //! Preview of the state that a node takes along or archives when it joins another cluster.
 
-use covey_core::Node;
+use covey_node_logic::Node;
 
 use super::NodeHandle;
 use crate::{

@@ -3,13 +3,13 @@
 
 use std::sync::Arc;
 
-use covey_core::{
+use covey_cluster_logic::coordination::{CounterView, VariableRow, VariableView};
+use covey_node_logic::{
     Command, CommandOutcome, Node,
     crdt::{CrdtCommand, CrdtScope},
     outbox::CrdtOutcome,
 };
 use covey_raft::{CoordinationView, Primitives, RaftGroup};
-use covey_state::coordination::{CounterView, VariableRow, VariableView};
 use covey_types::{Name, scope::ReplicationScope};
 
 use super::NodeHandle;

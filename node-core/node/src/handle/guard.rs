@@ -1,8 +1,8 @@
 //! Reset of rate limits.
 
-use covey_core::Command;
+use covey_cluster_logic::{cluster_state::ApplyResponse, guard::RateReset};
+use covey_node_logic::Command;
 use covey_raft::{PROPOSE_TIMEOUT, ProposeError};
-use covey_state::{cluster_state::ApplyResponse, guard::RateReset};
 use covey_types::event::EventKind;
 use tokio::time::timeout;
 

@@ -2,11 +2,11 @@
 
 use std::collections::BTreeSet;
 
-use covey_raft::ProposeError;
-use covey_state::{
+use covey_cluster_logic::{
     balancer::{JobView, Task, TaskError},
     cluster_state::StatePart,
 };
+use covey_raft::ProposeError;
 use tokio::sync::watch;
 
 use super::TaskClient;

@@ -1,11 +1,6 @@
 //! Replay of an archive in the current cluster.
 
-use covey_core::{
-    crdt::{CrdtCommand, CrdtScope, VariableCommand},
-    records::MergeTerms,
-};
-use covey_raft::{Freshness, PROPOSE_TIMEOUT, ProposeError};
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::{ApplyError, ClusterState},
     coordination::{
         CoordinationCommand, CoordinationError, CoordinationResponse, CounterView, DecisionView,
@@ -14,6 +9,11 @@ use covey_state::{
     request_key::IdempotencyKey,
     settings::{self, SettingChange, SettingTarget, Settings},
 };
+use covey_node_logic::{
+    crdt::{CrdtCommand, CrdtScope, VariableCommand},
+    records::MergeTerms,
+};
+use covey_raft::{Freshness, PROPOSE_TIMEOUT, ProposeError};
 use covey_types::{Name, Wall, scope::ReplicationScope};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

@@ -2,8 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use covey_raft::{ConsensusHandle, PROPOSE_TIMEOUT, ProposeError, RaftGroup};
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::ApplyResponse,
     economics::reservation::blocking,
     request_key::IdempotencyKey,
@@ -12,6 +11,7 @@ use covey_state::{
         SessionView, Sessions, StoredSubject,
     },
 };
+use covey_raft::{ConsensusHandle, PROPOSE_TIMEOUT, ProposeError, RaftGroup};
 use covey_types::{Name, NodeId, account::Account};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
@@ -185,7 +185,7 @@ impl SessionClient {
         if unrouted_names.is_empty() {
             return Ok(None);
         }
-        let find_unknown = |node: &covey_core::Node| {
+        let find_unknown = |node: &covey_node_logic::Node| {
             unrouted_names.into_iter().find(|name| node.explain(name).is_none())
         };
         self.messages.requests.read(find_unknown).await
@@ -197,7 +197,7 @@ impl SessionClient {
     ///
     /// [`AskError::Stopped`].
     pub(crate) async fn token_prices(&self, names: Vec<Name>) -> Result<String, AskError> {
-        let prices = |node: &covey_core::Node| {
+        let prices = |node: &covey_node_logic::Node| {
             let price = |name: Name| {
                 let stated_price = node.spec(&name)?.metadata.get(PRICE_FIELD)?.0.first()?;
                 Some(format!("{name}={stated_price}"))

@@ -1,11 +1,11 @@
 //! Settings of the cluster and of this node.
 
-use covey_raft::{PROPOSE_TIMEOUT, ProposeError};
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::ApplyResponse,
     request_key::IdempotencyKey,
     settings::{Settings, SettingsCommand, SettingsError},
 };
+use covey_raft::{PROPOSE_TIMEOUT, ProposeError};
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 use ts_rs::TS;

@@ -5,14 +5,14 @@ use std::{
     time::Duration,
 };
 
-use covey_raft::{ConsensusHandle, PROPOSE_TIMEOUT, ProposeError};
-use covey_state::{
+use covey_cluster_logic::{
     balancer::{
         BalancerView, LoadLimits, NewTask, PreviewView, Queue, StrategyKind, Stuck, TaskCandidate,
         TaskCommand, TaskError, TaskFilter, TaskPage, TaskResponse, TaskView, Tasks, TasksWaited,
     },
     cluster_state::{ApplyError, ApplyResponse, ClusterState},
 };
+use covey_raft::{ConsensusHandle, PROPOSE_TIMEOUT, ProposeError};
 use covey_types::Name;
 use tokio::time::{Instant, sleep_until, timeout_at};
 

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use covey_raft::{PROPOSE_TIMEOUT, ProposeError};
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::{ApplyError, ApplyResponse, ClusterState, StatePart},
     request_key::IdempotencyKey,
     workflows::{WorkflowCommand, WorkflowError, WorkflowRow, WorkflowView},
 };
+use covey_raft::{PROPOSE_TIMEOUT, ProposeError};
 use covey_types::Name;
 use tokio::time::{Instant, sleep_until, timeout_at};
 

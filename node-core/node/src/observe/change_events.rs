@@ -4,7 +4,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use covey_core::Input;
+use covey_node_logic::Input;
 use covey_raft::{ConsensusHandle, RaftGroup};
 use tokio::{sync::mpsc, time::sleep};
 

@@ -2,11 +2,11 @@
 
 use std::{future::ready, time::Duration};
 
-use covey_core::{
+use covey_node_logic::{
     monitor::Histogram,
     node::{LinkView, NodeState, NodeView},
 };
-use covey_host::{Host, MethodMeasure};
+use covey_runner::{Host, MethodMeasure};
 use covey_types::{
     Name, NodeId,
     agent::{AgentState, ServiceStatus},

@@ -8,8 +8,8 @@ use std::{
     time::Duration,
 };
 
-use covey_core::Node;
-use covey_host::Host;
+use covey_node_logic::Node;
+use covey_runner::Host;
 use covey_types::{Name, NodeId};
 use tokio::task::spawn_blocking;
 

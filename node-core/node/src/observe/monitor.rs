@@ -1,7 +1,7 @@
 //! Metrics of this node and its agents: collection, storage and queries.
 //!
 //! A task collects metrics every second. The last fifteen minutes stay in memory
-//! (`covey_core::monitor::Recorder`), and the last month in files. Metrics of
+//! (`covey_node_logic::monitor::Recorder`), and the last month in files. Metrics of
 //! other nodes are queried over the fabric; two members keep a copy for the time a node is off.
 //!
 //! # Invariants
@@ -12,7 +12,7 @@
 //!
 //! # Out of scope
 //!
-//! Alert rules: `covey_core::monitor`. System metrics: `host`.
+//! Alert rules: `covey_node_logic::monitor`. System metrics: `host`.
 
 mod clocks;
 mod copies;

@@ -1,6 +1,6 @@
 //! Refusal of edits after which a service would find a mount empty.
 
-use covey_core::Node;
+use covey_node_logic::Node;
 use covey_types::agent::AgentSpec;
 
 use crate::{NodeHandle, work::mounts::MountsQuery};

@@ -8,12 +8,12 @@ mod error;
 pub(crate) mod evacuation;
 pub(crate) mod precondition;
 
-use covey_core::{
+use covey_cluster_logic::{balancer::TaskPayload, cluster_state::ClusterState};
+use covey_node_logic::{
     Command, Node,
     node::{NodeState, NodeView},
     problems::Operation,
 };
-use covey_state::{balancer::TaskPayload, cluster_state::ClusterState};
 use covey_types::{Name, NodeId, certificate::Role};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

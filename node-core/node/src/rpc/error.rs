@@ -1,7 +1,7 @@
 //! Errors of agent calls.
 
 use bytes::Bytes;
-use covey_state::guard;
+use covey_cluster_logic::guard;
 use covey_types::{Name, NodeId, agent::is_callers_mistake};
 use serde::{Deserialize, Serialize};
 

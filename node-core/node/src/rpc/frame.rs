@@ -1,7 +1,7 @@
 //! Frames between nodes: version, head, and body.
 
 use bytes::Bytes;
-use covey_state::guard::BreakerChange;
+use covey_cluster_logic::guard::BreakerChange;
 use covey_types::{
     Epoch,
     agent::{LogFilter, TaskPriority},
@@ -121,7 +121,7 @@ pub(super) fn decode(frame: &Bytes) -> Result<(FrameHead<'_>, Bytes), DecodeErro
 
 #[cfg(test)]
 mod tests {
-    use covey_sim::corpus::check;
+    use covey_simulator::corpus::check;
 
     use super::*;
 

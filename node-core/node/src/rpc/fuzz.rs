@@ -1,7 +1,7 @@
 //! Decoder of frames under fuzzing.
 
 use bytes::Bytes;
-use covey_sim::{corpus, fuzz::Parser};
+use covey_simulator::{corpus, fuzz::Parser};
 
 use super::frame::{self, FrameHead};
 

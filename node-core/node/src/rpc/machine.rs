@@ -10,9 +10,9 @@ use std::{
 };
 
 use bytes::Bytes;
-use covey_core::outbox::Route;
+use covey_cluster_logic::guard::BreakerChange;
+use covey_node_logic::outbox::Route;
 use covey_os::task::TaskSet;
-use covey_state::guard::BreakerChange;
 use covey_types::{
     Epoch, Name, NodeId,
     agent::TaskPriority,

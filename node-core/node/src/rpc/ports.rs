@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use covey_core::outbox::Route;
-use covey_host::Host;
+use covey_node_logic::outbox::Route;
+use covey_runner::Host;
 use covey_types::{
     Epoch, Name, NodeId,
     agent::{LogFilter, LogLine, TaskPriority},

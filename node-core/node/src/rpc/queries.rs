@@ -104,5 +104,10 @@ where
     let write = |exchange: &(Q, Q::Response)| wire::to_bytes(exchange).unwrap();
     let read = |bytes| wire::from_bytes(bytes).ok();
     let name = format!("{}_query", Q::NAME);
-    covey_sim::corpus::check(&name, |from| serde::Deserialize::deserialize(from), write, read);
+    covey_simulator::corpus::check(
+        &name,
+        |from| serde::Deserialize::deserialize(from),
+        write,
+        read,
+    );
 }

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use covey_core::outbox::{Detours, Route};
-use covey_host::sharded::{NameMap, Sharded};
+use covey_node_logic::outbox::{Detours, Route};
+use covey_runner::sharded::{NameMap, Sharded};
 use covey_types::{
     Name, NodeId,
     agent::{

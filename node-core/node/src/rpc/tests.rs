@@ -7,11 +7,11 @@ use std::{
 };
 
 use bytes::Bytes;
-use covey_core::outbox::Route;
-use covey_state::{
+use covey_cluster_logic::{
     guard::{GuardError, Quota, QuotaRequest, QuotaState, TokenGrant},
     settings::Values,
 };
+use covey_node_logic::outbox::Route;
 use covey_types::{
     Epoch, Name, NodeId, Wall,
     agent::{LogFilter, LogLine, LogStream},

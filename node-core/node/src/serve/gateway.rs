@@ -74,10 +74,10 @@ use std::{
     time::Duration,
 };
 
-use covey_host::Host;
 use covey_net::{Net, Tunnel};
 use covey_os::task::TaskSet;
 use covey_raft::ConsensusHandle;
+use covey_runner::Host;
 use covey_types::{Name, agent::Port};
 use serde::{Deserialize, Serialize};
 use tokio::time::{Instant, sleep};

@@ -32,9 +32,9 @@ use std::{
     time::Duration,
 };
 
-use covey_core::node::AgentView;
-use covey_host::Host;
+use covey_node_logic::node::AgentView;
 use covey_os::{entropy, task::Task};
+use covey_runner::Host;
 use covey_types::{Name, NodeId};
 use parking_lot::Mutex;
 use tokio::time::Instant;

@@ -1,6 +1,6 @@
 //! Delivery of notifications about problems and questions, by HTTP and by email.
 //!
-//! The node decides which message is due, and when to try again: `covey_core::problems`. This module
+//! The node decides which message is due, and when to try again: `covey_node_logic::problems`. This module
 //! makes single attempts, and reports their outcomes.
 
 mod delivery;
@@ -10,13 +10,13 @@ mod panels;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use covey_core::{
+use covey_cluster_logic::{cluster_state::ClusterState, questions::QuestionView, settings::Values};
+use covey_node_logic::{
     Input, Node,
     problems::{DeliveryOutcome, Notification},
     records::{QuestionReceipt, ReceiverId},
 };
 use covey_os::task::reap;
-use covey_state::{cluster_state::ClusterState, questions::QuestionView, settings::Values};
 use tokio::{sync::watch, task::JoinSet};
 
 use self::panels::PairedPanels;

@@ -2,10 +2,10 @@
 
 use chrono::{DateTime, Timelike as _};
 use chrono_tz::Tz;
-use covey_core::{Node, node::NodeView};
+use covey_cluster_logic::economics::reservation::{ActiveReservation, ReservationTarget};
+use covey_node_logic::{Node, node::NodeView};
 use covey_os::clock;
 use covey_raft::ConsensusHandle;
-use covey_state::economics::reservation::{ActiveReservation, ReservationTarget};
 use covey_types::{NodeId, Wall};
 
 use crate::base::requests::RequestQueue;

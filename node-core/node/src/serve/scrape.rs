@@ -5,12 +5,12 @@
 
 use std::{collections::BTreeMap, future::ready, time::Duration};
 
-use covey_core::{
+use covey_cluster_logic::balancer::{TaskPhase, Tasks};
+use covey_node_logic::{
     node::{AgentHealth, AgentView, NodeState, NodeView},
     problems::ProblemSeverity,
 };
 use covey_raft::{ConsensusHandle, GroupView, RaftRole};
-use covey_state::balancer::{TaskPhase, Tasks};
 use covey_types::{NodeId, certificate::Role};
 use serde::{Deserialize, Serialize};
 

@@ -13,7 +13,7 @@ use std::{
     time::Duration,
 };
 
-use covey_core::{
+use covey_node_logic::{
     Input, Node,
     records::{PeerState, SharedKey, SharedValue},
 };

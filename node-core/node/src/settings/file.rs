@@ -2,8 +2,8 @@
 
 use std::{fs, io, path::PathBuf};
 
+use covey_cluster_logic::settings::Settings;
 use covey_os::volume;
-use covey_state::settings::Settings;
 use covey_types::{ClusterId, wire};
 use serde::{Deserialize, Serialize};
 

@@ -2,14 +2,14 @@
 
 use std::{future::pending, sync::Arc, time::Duration};
 
-use covey_core::{Command, Input};
-use covey_host::Host;
-use covey_os::clock;
-use covey_raft::{ConsensusHandle, ProposeError, RaftGroup, RaftStoreFault, VoterThresholds};
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::{ClusterState, StatePart},
     settings::Values,
 };
+use covey_node_logic::{Command, Input};
+use covey_os::clock;
+use covey_raft::{ConsensusHandle, ProposeError, RaftGroup, RaftStoreFault, VoterThresholds};
+use covey_runner::Host;
 use covey_types::{NodeId, event::EventKind};
 use tokio::{
     sync::{mpsc, watch},

@@ -2,8 +2,7 @@
 
 use std::{collections::BTreeMap, io, sync::Arc};
 
-use covey_os::{clock, entropy::EntropyError};
-use covey_state::{
+use covey_cluster_logic::{
     request_key::IdempotencyKey,
     settings::{
         ChangeOrigin, SettingEdit, SettingScope, SettingSources, SettingTarget, SettingView,
@@ -11,6 +10,7 @@ use covey_state::{
         UnknownSettingView, Values, public_value, setting,
     },
 };
+use covey_os::{clock, entropy::EntropyError};
 use covey_types::{
     Name, NodeId,
     event::{EventKind, SettingLayer},

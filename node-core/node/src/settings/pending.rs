@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use covey_os::entropy::{self, EntropyError};
-use covey_state::{
+use covey_cluster_logic::{
     request_key::IdempotencyKey,
     settings::{SettingChange, SettingTarget, SettingsCommand, SettingsError, public_value},
 };
+use covey_os::entropy::{self, EntropyError};
 use covey_types::{DurationExt as _, Wall};
 use serde::{Deserialize, Serialize};
 

@@ -6,7 +6,7 @@ mod pending;
 
 use std::{net::Ipv4Addr, time::Duration};
 
-use covey_store::StoreEventQuery;
+use covey_database::StoreEventQuery;
 use covey_types::event::EventKind;
 use serde_json::{Value, json};
 use tempfile::TempDir;

@@ -1,6 +1,6 @@
 //! Settings for display.
 
-use covey_state::settings::{SettingView, UnknownSettingView};
+use covey_cluster_logic::settings::{SettingView, UnknownSettingView};
 use covey_types::Wall;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

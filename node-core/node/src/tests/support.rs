@@ -3,7 +3,7 @@
 use std::{net::Ipv4Addr, sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use covey_core::{Command, node::NodeState, pairing::OwnRequestPhase};
+use covey_node_logic::{Command, node::NodeState, pairing::OwnRequestPhase};
 use covey_types::{
     Name,
     agent::{AgentSpec, Builtin, Runtime},

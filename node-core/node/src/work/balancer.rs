@@ -7,7 +7,7 @@
 //!
 //! # Out of scope
 //!
-//! Assignment: `covey_state::balancer`. Idempotent calls: `rpc`. Jobs, which their nodes run and
+//! Assignment: `covey_cluster_logic::balancer`. Idempotent calls: `rpc`. Jobs, which their nodes run and
 //! report: `jobs`.
 
 mod attempt;

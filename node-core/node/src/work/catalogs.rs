@@ -2,8 +2,8 @@
 
 use std::{io, time::Duration};
 
-use covey_host::Host;
 use covey_net::{Net, Tunnel};
+use covey_runner::Host;
 use covey_types::{Name, NodeId, agent::DataSnapshot, certificate::Role};
 use futures::FutureExt as _;
 use serde::{Deserialize, Serialize};

@@ -7,9 +7,9 @@ use std::{
 };
 
 use bytes::Bytes;
-use covey_host::{AgentIdentity, Host, LocalCall, LocalCallError};
+use covey_database::{EventGap, EventReadError, FollowPage, FollowPosition, Store};
 use covey_os::task::Task;
-use covey_store::{EventGap, EventReadError, FollowPage, FollowPosition, Store};
+use covey_runner::{AgentIdentity, Host, LocalCall, LocalCallError};
 use covey_types::{Name, event::EventRecord};
 use parking_lot::Mutex;
 use serde_json::{Value, json};

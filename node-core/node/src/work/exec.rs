@@ -87,6 +87,6 @@ mod tests {
     fn check_corpus<T: Debug + Serialize + DeserializeOwned>(name: &str) {
         let write = |message: &T| wire::to_bytes(message).unwrap();
         let read = |bytes| wire::from_bytes(bytes).ok();
-        covey_sim::corpus::check(name, |from| T::deserialize(from), write, read);
+        covey_simulator::corpus::check(name, |from| T::deserialize(from), write, read);
     }
 }

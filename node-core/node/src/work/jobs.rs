@@ -1,6 +1,6 @@
 //! Jobs: programs that run once on one node, and their output, which every node can read.
 //!
-//! A job is a task whose queue names the constraints on its node (`covey_state::balancer`). The
+//! A job is a task whose queue names the constraints on its node (`covey_cluster_logic::balancer`). The
 //! steward of the queue assigns the job, and the assigned node takes it from the cluster state:
 //! [`JobRunner`] starts, ends and reports jobs. [`Jobs`] reads their output on any node.
 //!
@@ -32,7 +32,7 @@ pub(crate) use output::{JobOutputError, Jobs, OutputForm, OutputPart};
 
 use std::{io, path::PathBuf};
 
-use covey_state::cluster_state::StatePart;
+use covey_cluster_logic::cluster_state::StatePart;
 use covey_types::Name;
 
 use self::{execution::JobExecution, inputs::keep_inputs, runner::JobRunner};

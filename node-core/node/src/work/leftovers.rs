@@ -7,8 +7,8 @@ use std::{
     time::Duration,
 };
 
-use covey_core::Command;
-use covey_host::{Host, Leftover, LeftoverOrigin};
+use covey_node_logic::Command;
+use covey_runner::{Host, Leftover, LeftoverOrigin};
 use covey_types::{
     ContentId, Name, NodeId, Wall,
     certificate::Role,

@@ -39,10 +39,10 @@ use std::{
     sync::Arc,
 };
 
+use covey_cluster_logic::balancer::TaskPhase;
 use covey_net::Net;
 use covey_os::{clock, folder};
 use covey_raft::{ConsensusHandle, ProposeError};
-use covey_state::balancer::TaskPhase;
 use covey_types::NodeId;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};

@@ -2,14 +2,14 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_core::{
+use covey_cluster_logic::balancer::{Queue, TaskCandidate};
+use covey_node_logic::{
     Command, Node,
     outbox::NameError,
     registry::{MemberView, NameCommand, NameQuery, NameTerm},
 };
-use covey_host::Host;
 use covey_os::{entropy, task::TaskSet};
-use covey_state::balancer::{Queue, TaskCandidate};
+use covey_runner::Host;
 use covey_types::{Name, NodeId, agent::AgentSpec};
 use futures::future::join_all;
 

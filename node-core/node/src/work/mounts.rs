@@ -48,7 +48,7 @@ impl MountsQuery {
             .into_iter()
             .map(|(name, volumes)| (name, ProjectService { volumes, ..ProjectService::default() }));
         let new = Project { services: services.collect(), ..Project::default() };
-        Box::pin(covey_host::abandoned_folder(&old, &new)).await
+        Box::pin(covey_runner::abandoned_folder(&old, &new)).await
     }
 }
 

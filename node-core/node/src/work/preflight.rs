@@ -5,8 +5,8 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use covey_core::{Input, Node};
-use covey_host::check_requirement;
+use covey_node_logic::{Input, Node};
+use covey_runner::check_requirement;
 use covey_types::{
     Name,
     agent::{Requirement, UnmetRequirements},

@@ -2,9 +2,9 @@
 
 use std::{io, sync::Arc, time::Duration};
 
-use covey_core::Command;
-use covey_host::Host;
 use covey_net::{Net, Tunnel};
+use covey_node_logic::Command;
+use covey_runner::Host;
 use covey_types::{
     Name, NodeId,
     agent::{DataOperation, DataSnapshot},

@@ -1,6 +1,6 @@
 //! Steward of schedules: computes planned times, and proposes each one when it is due.
 //!
-//! The replicated state machine is `covey_state::schedules`. [`Calendar::due`] depends only on the
+//! The replicated state machine is `covey_cluster_logic::schedules`. [`Calendar::due`] depends only on the
 //! schedule and the current time, so a new steward continues with the next planned time.
 
 mod calendar;

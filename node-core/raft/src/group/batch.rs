@@ -6,7 +6,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use covey_state::cluster_state::{ApplyResponse, ApplyResult, ProposalEntry};
+use covey_cluster_logic::cluster_state::{ApplyResponse, ApplyResult, ProposalEntry};
 use covey_types::wire;
 use openraft::error::{ClientWriteError, RaftError};
 use tokio::{

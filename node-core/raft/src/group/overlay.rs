@@ -18,12 +18,12 @@ use std::{
     time::Duration,
 };
 
-use covey_os::{clock, task::Task, timer};
-use covey_state::{
+use covey_cluster_logic::{
     balancer::Queue,
     cluster_state::{ApplyResponse, ClusterState, Overlay, Proposal, ProposalEntry},
     schedules::AloneRule,
 };
+use covey_os::{clock, task::Task, timer};
 use covey_types::{ClusterId, NodeId};
 use parking_lot::{Mutex, RwLock};
 use tokio::{

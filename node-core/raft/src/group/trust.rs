@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, time::Duration};
 
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::{ClusterState, Proposal, ProposalEntry},
     sessions::{self, AgentInstance, Participant, ParticipantAnswer},
 };

@@ -7,12 +7,12 @@ use std::{
     time::Duration,
 };
 
-use covey_core::supervision::placement::steward;
-use covey_os::timer::Ticker;
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::ClusterState,
     coordination::{ActiveLease, CoordinationCommand},
 };
+use covey_node_logic::supervision::placement::steward;
+use covey_os::timer::Ticker;
 use covey_types::{NodeId, certificate::Role, lease::LeaseHolder};
 use openraft::{ChangeMembers, ServerState};
 use tokio::{sync::watch, time::Instant};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_state::coordination::ActiveLease;
+use covey_cluster_logic::coordination::ActiveLease;
 use covey_types::{
     DurationExt as _, Name, NodeId,
     lease::{LockKey, LockKind},

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_state::{
+use covey_cluster_logic::{
     coordination::{
         Coordination, CoordinationCommand, CoordinationResponse, LockState, VariableWrite,
     },

@@ -1,6 +1,6 @@
 //! Change events of primitives, as every node reports them.
 
-use covey_state::coordination::CoordinationCommand;
+use covey_cluster_logic::coordination::CoordinationCommand;
 use covey_types::event::{EventKind, EventRecord};
 
 use super::{Site, holder, id, name};

@@ -1,6 +1,6 @@
 //! Jobs on the survivor of two members.
 
-use covey_state::{
+use covey_cluster_logic::{
     balancer::{NewTask, TaskCommand},
     cluster_state::{ApplyResponse, ClusterState},
 };

@@ -2,7 +2,7 @@
 
 use std::sync::atomic::Ordering;
 
-use covey_state::{cluster_state::ProposalEntry, coordination::CoordinationCommand};
+use covey_cluster_logic::{cluster_state::ProposalEntry, coordination::CoordinationCommand};
 use covey_types::Wall;
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse, VoteRequest};
 

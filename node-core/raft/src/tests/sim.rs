@@ -6,7 +6,7 @@
 //! the product's, including openraft.
 //!
 //! [`rules`] asserts the safety properties at every step. The clients'
-//! [`History`](covey_sim::linear::History) is checked for linearizability at the end.
+//! [`History`](covey_simulator::linear::History) is checked for linearizability at the end.
 //!
 //! # What a seed decides
 //!

@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use covey_state::cluster_state::ClusterState;
+use covey_cluster_logic::cluster_state::ClusterState;
 use covey_types::wire;
 use openraft::{
     EntryPayload, StorageError,

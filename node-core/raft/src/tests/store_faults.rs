@@ -3,7 +3,7 @@
 use std::{fs, path::Path, sync::Arc, time::Duration};
 
 use bytes::Bytes;
-use covey_state::{cluster_state::ApplyResponse, coordination::CoordinationCommand};
+use covey_cluster_logic::{cluster_state::ApplyResponse, coordination::CoordinationCommand};
 use covey_types::{NodeId, certificate::Role, wire};
 use tempfile::TempDir;
 

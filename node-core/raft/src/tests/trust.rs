@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_state::{
+use covey_cluster_logic::{
     balancer::{
         AttemptEnd, Pay, Price, Queue, Settlement, StrategyKind, TaskAssignment, TaskCommand,
         TaskResponse, TaskValue,

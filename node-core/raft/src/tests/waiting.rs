@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::ClusterState,
     coordination::{CoordinationCommand, CoordinationResponse},
 };

@@ -13,12 +13,12 @@ use std::{
 };
 
 use covey_cluster::worker;
-use covey_core::Command;
-use covey_node::NodeHandle;
-use covey_state::balancer::{
+use covey_cluster_logic::balancer::{
     AgentWorker, Bid, LoadLimits, NewTask, Pool, QueueError, RandomSource, StrategyKind,
     TaskPayload, TaskPhase,
 };
+use covey_node::NodeHandle;
+use covey_node_logic::Command;
 use covey_types::{Name, NodeId, agent::TaskPriority, credits::Ask};
 use tokio::time::sleep;
 

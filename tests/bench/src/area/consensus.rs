@@ -6,8 +6,8 @@
 
 use std::time::{Duration, Instant};
 
+use covey_cluster_logic::coordination::CoordinationCommand;
 use covey_raft::{Acquire, CoordinationView, Freshness, GroupView, Primitives, RaftRole};
-use covey_state::coordination::CoordinationCommand;
 use covey_types::{Name, lease::LockKey};
 use futures::future::{BoxFuture, try_join_all};
 use serde_json::json;

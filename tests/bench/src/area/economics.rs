@@ -9,12 +9,12 @@
 
 use std::time::Instant;
 
-use covey_node::decide::market::Market;
-use covey_state::economics::{
+use covey_cluster_logic::economics::{
     Economics, EconomicsCommand, EconomicsResponse, Party, ProposalOrigin,
     auction::{self, AuctionOffer, AuctionPhase, AuctionQualification, AuctionTerms, commitment},
     ledger,
 };
+use covey_node::decide::market::Market;
 use covey_types::{Credits, Epoch, Name, NodeId, Wall, account::Account};
 use tokio::task::JoinSet;
 

@@ -5,9 +5,9 @@
 
 use std::time::Instant;
 
-use covey_core::Command;
+use covey_database::StoreEventQuery;
 use covey_node::NodeHandle;
-use covey_store::StoreEventQuery;
+use covey_node_logic::Command;
 use covey_types::event::{AppEvent, EventClass, EventType};
 use tokio::task::JoinSet;
 

@@ -5,11 +5,11 @@
 
 use std::time::{Duration, Instant};
 
-use covey_core::{
+use covey_node::NodeHandle;
+use covey_node_logic::{
     Command,
     registry::{NameQuery, NameTerm},
 };
-use covey_node::NodeHandle;
 use covey_types::Name;
 
 use super::RUNS;

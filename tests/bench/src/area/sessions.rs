@@ -5,9 +5,9 @@
 
 use std::time::{Duration, Instant};
 
-use covey_core::Command;
+use covey_cluster_logic::sessions::{SessionCommand, SessionPlan, SessionResponse, SessionState};
 use covey_node::{NodeHandle, rpc::RpcCall};
-use covey_state::sessions::{SessionCommand, SessionPlan, SessionResponse, SessionState};
+use covey_node_logic::Command;
 use covey_types::{
     Name, NodeId,
     agent::{AgentSpec, Builtin, Runtime},

@@ -7,7 +7,7 @@
 export type Accept = { node: string, 
 /**
  * Role of the new member; default
- * [`StatusView::default_role`](covey_core::node::StatusView::default_role).
+ * [`StatusView::default_role`](covey_node_logic::node::StatusView::default_role).
  */
 role?: Role, };
 
@@ -4377,7 +4377,7 @@ max: number, } } | { "invalid_json": { reason: string, } };
 export type Invite = { 
 /**
  * Role of the new member; default
- * [`StatusView::default_role`](covey_core::node::StatusView::default_role), or operator while
+ * [`StatusView::default_role`](covey_node_logic::node::StatusView::default_role), or operator while
  * another invite admits an admin. The default for a join key is worker.
  */
 role?: Role, 

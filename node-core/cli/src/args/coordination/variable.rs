@@ -1,8 +1,8 @@
 //! Arguments of `covey variable`.
 
 use clap::Subcommand;
+use covey_cluster_logic::coordination::{MergeStrategy, ValueRule};
 use covey_node::control::Fence;
-use covey_state::coordination::{MergeStrategy, ValueRule};
 use covey_types::{Name, scope::ReplicationScope};
 
 use super::{parse_fence, parse_word};

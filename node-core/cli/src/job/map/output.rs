@@ -2,9 +2,9 @@
 
 use std::{collections::BTreeMap, ffi::OsStr, path::Path};
 
-use covey_host::JobStream;
+use covey_cluster_logic::balancer::JobView;
 use covey_node::work::maps::{Downloads, FetchPattern, MapCommand};
-use covey_state::balancer::JobView;
+use covey_runner::JobStream;
 use indicatif::{ProgressBar, ProgressStyle};
 
 use crate::{

@@ -6,7 +6,7 @@ use std::{
     path::Path,
 };
 
-use covey_core::records::InviteKey;
+use covey_node_logic::records::InviteKey;
 use covey_os::folder;
 use covey_types::ids::hex;
 

@@ -1,10 +1,10 @@
 //! Questions of the host to people, and the tokens that their sign-ins yield.
 
-use covey_core::{Command, Node};
-use covey_host::HostQuestion;
+use covey_cluster_logic::{cluster_state::ClusterState, questions::QuestionPlan};
+use covey_node_logic::{Command, Node};
 use covey_os::task::TaskSet;
 use covey_raft::{PROPOSE_TIMEOUT, Primitives};
-use covey_state::{cluster_state::ClusterState, questions::QuestionPlan};
+use covey_runner::HostQuestion;
 use covey_types::{
     ClusterId, Name, NodeId,
     audience::Audience,

@@ -1,7 +1,7 @@
 //! Commands about barriers.
 
+use covey_cluster_logic::coordination::CoordinationCommand;
 use covey_raft::Arrive;
-use covey_state::coordination::CoordinationCommand;
 use covey_types::{Name, event::BarrierOutcome, lease::LeaseHolder};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

@@ -1,7 +1,7 @@
 //! Commands about counters.
 
-use covey_core::{crdt::CrdtCommand, outbox::CrdtOutcome, records::CounterTotal};
-use covey_state::coordination::{CoordinationCommand, CoordinationResponse, CounterView};
+use covey_cluster_logic::coordination::{CoordinationCommand, CoordinationResponse, CounterView};
+use covey_node_logic::{crdt::CrdtCommand, outbox::CrdtOutcome, records::CounterTotal};
 use covey_types::{Name, scope::ReplicationScope};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

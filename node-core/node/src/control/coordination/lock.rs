@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use covey_cluster_logic::coordination::{CoordinationCommand, LockView};
 use covey_raft::Acquire;
-use covey_state::coordination::{CoordinationCommand, LockView};
 use covey_types::{Name, lease::LockKey};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

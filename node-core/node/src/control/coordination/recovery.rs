@@ -1,6 +1,6 @@
 //! Forced recovery of the Raft group after the permanent loss of a majority.
 
-use covey_core::Command;
+use covey_node_logic::Command;
 use covey_raft::{NewGeneration, RecoveryError, RecoveryPreview};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

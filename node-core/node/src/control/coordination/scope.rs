@@ -1,7 +1,7 @@
 //! Selects the scope of a counter or variable.
 
-use covey_core::crdt::CrdtScope;
-use covey_state::coordination::CoordinationError;
+use covey_cluster_logic::coordination::CoordinationError;
+use covey_node_logic::crdt::CrdtScope;
 use covey_types::{Name, scope::ReplicationScope};
 
 use super::Fence;

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use covey_core::{
+use covey_cluster_logic::coordination::{
+    CoordinationCommand, CoordinationResponse, MergeStrategy, ValueRule, VariableTerms,
+    VariableView, WrittenView,
+};
+use covey_node_logic::{
     crdt::{CrdtCommand, CrdtScope, VariableCommand},
     outbox::CrdtOutcome,
     records::MergeTerms,
-};
-use covey_state::coordination::{
-    CoordinationCommand, CoordinationResponse, MergeStrategy, ValueRule, VariableTerms,
-    VariableView, WrittenView,
 };
 use covey_types::{Name, NodeId, scope::ReplicationScope};
 use serde::{Deserialize, Serialize};

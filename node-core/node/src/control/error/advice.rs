@@ -1,6 +1,6 @@
 //! Remedies for rejected proposals and for failed wake-up signals.
 
-use covey_state::{
+use covey_cluster_logic::{
     balancer::TaskError,
     coordination::CoordinationError,
     economics::{self, auction, ledger, reservation::ReservationError},

@@ -2,10 +2,8 @@
 
 use std::io;
 
-use covey_content::ContentError;
-use covey_core::{CommandError, outbox::NameError};
-use covey_raft::{ConsensusError, ProposeError, QuarantineError, RecoveryError};
-use covey_state::{
+use covey_blobs::ContentError;
+use covey_cluster_logic::{
     balancer::TaskError,
     cluster_state::{ApplyError, KeyError},
     coordination::CoordinationError,
@@ -17,7 +15,9 @@ use covey_state::{
     settings::SettingsError,
     workflows::WorkflowError,
 };
-use covey_store::EventReadError;
+use covey_database::EventReadError;
+use covey_node_logic::{CommandError, outbox::NameError};
+use covey_raft::{ConsensusError, ProposeError, QuarantineError, RecoveryError};
 use covey_types::{agent::SpecError, certificate::Role, event::ReportError};
 
 use super::{ApiError, ErrorCode};
@@ -372,7 +372,7 @@ mod tests {
             LocalSettingsError::Entropy(getrandom::Error::UNSUPPORTED.into()).into(),
             refusal(ApplyError::Quota(QuotaError::Full { capacity: 1 })),
             refusal(ApplyError::Quota(QuotaError::Long { capacity: 1 })),
-            refusal(ApplyError::Names(covey_state::name_leases::NameLeaseError::Lapsed)),
+            refusal(ApplyError::Names(covey_cluster_logic::name_leases::NameLeaseError::Lapsed)),
             RecoveryError::Store(ConsensusError::Raft("no thread".to_owned())).into(),
         ];
         for error in other_errors {

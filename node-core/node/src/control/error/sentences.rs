@@ -1,7 +1,7 @@
 //! Sentences that explain errors to people.
 
-use covey_core::message::Refusal;
-use covey_state::balancer::TaskError;
+use covey_cluster_logic::balancer::TaskError;
+use covey_node_logic::message::Refusal;
 use covey_types::{Name, certificate::Role};
 
 use super::{ErrorCode, advice};

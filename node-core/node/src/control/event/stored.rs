@@ -1,6 +1,6 @@
 //! Reads stored events: conversion of queries, and commands that combine several reads.
 
-use covey_store::{Edge, FollowPage, FollowPosition, Store};
+use covey_database::{Edge, FollowPage, FollowPosition, Store};
 use covey_types::DurationExt as _;
 use tokio::time::{Instant, timeout_at};
 
@@ -9,13 +9,13 @@ use crate::control::{ApiResult, Control, ErrorCode, GetEventStatistics, core::wa
 
 impl EventQuery {
     /// Converts the query for the store.
-    pub(super) fn into_store_query(self) -> ApiResult<covey_store::StoreEventQuery> {
+    pub(super) fn into_store_query(self) -> ApiResult<covey_database::StoreEventQuery> {
         let Self { kinds, origin, name, correlation, parent, text, since, until, .. } = self;
         let cursor = |field: &str, text: Option<String>| {
             let parse = |text: String| text.parse().map_err(|_| ErrorCode::bad_value(field, text));
             text.map(parse).transpose()
         };
-        Ok(covey_store::StoreEventQuery {
+        Ok(covey_database::StoreEventQuery {
             kinds: kinds.into_iter().flatten().collect(),
             origin,
             agent: name,
@@ -81,7 +81,7 @@ pub(crate) async fn statistics(
     _: GetEventStatistics,
 ) -> ApiResult<EventStatistics> {
     let statistics = control.caller.store.event_statistics().await?;
-    let read_lags = |node: &covey_core::Node| (node.event_lags(), node.retention());
+    let read_lags = |node: &covey_node_logic::Node| (node.event_lags(), node.retention());
     let (lags, retention) = control.node.read(read_lags).await?;
     Ok(EventStatistics {
         events: statistics

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_state::economics::{
+use covey_cluster_logic::economics::{
     Economics, EconomicsError, EconomicsResponse,
     auction::{
         AuctionCommand, AuctionError, AuctionKindView, AuctionOffer, AuctionPhase,

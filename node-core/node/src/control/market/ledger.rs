@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use covey_os::clock;
-use covey_raft::{Freshness, ProposeError};
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::ClusterState,
     economics::{
         Economics, EconomicsCommand, EconomicsResponse,
@@ -14,6 +12,8 @@ use covey_state::{
         },
     },
 };
+use covey_os::clock;
+use covey_raft::{Freshness, ProposeError};
 use covey_types::{Credits, Name, NodeId, account::Account, time::Wall};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

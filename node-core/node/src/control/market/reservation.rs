@@ -4,10 +4,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, NaiveDateTime, NaiveTime, TimeZone as _};
 use chrono_tz::Tz;
-use covey_core::{Node, node::NodeView};
-use covey_os::clock;
-use covey_raft::{Freshness, ProposeError};
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::ApplyError,
     economics::{
         Economics, EconomicsError, EconomicsResponse,
@@ -20,6 +17,9 @@ use covey_state::{
     },
     settings,
 };
+use covey_node_logic::{Node, node::NodeView};
+use covey_os::clock;
+use covey_raft::{Freshness, ProposeError};
 use covey_types::{
     Credits, Name, NodeId, Wall, account::Account, agent::Placement, certificate::Role,
 };

@@ -1,6 +1,6 @@
 //! Exports metrics as text for other programs.
 
-use covey_core::monitor::{Metric, MetricKind, MetricRecord, Point};
+use covey_node_logic::monitor::{Metric, MetricKind, MetricRecord, Point};
 use covey_os::clock;
 use covey_types::{
     NodeId, Wall,

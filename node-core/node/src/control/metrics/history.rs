@@ -1,6 +1,6 @@
 //! Reads the histories of members: from the member itself, or else from the newest copy.
 
-use covey_core::{
+use covey_node_logic::{
     monitor::{Metric, MetricRecord},
     node::{NodeState, NodeView},
 };

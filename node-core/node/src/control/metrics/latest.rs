@@ -1,6 +1,6 @@
 //! Reads latest values and short averages of all metrics.
 
-use covey_core::monitor::Metric;
+use covey_node_logic::monitor::Metric;
 use covey_types::{NodeId, alert::Subject};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use covey_core::monitor::{Metric, MetricRecord, MetricSource, narrow};
+use covey_node_logic::monitor::{Metric, MetricRecord, MetricSource, narrow};
 use covey_os::clock;
 use covey_types::{NodeId, Wall};
 use serde::{Deserialize, Serialize};

@@ -1,7 +1,7 @@
 //! Metrics that agents report themselves.
 
-use covey_core::monitor::Metric;
-use covey_host::AgentIdentity;
+use covey_node_logic::monitor::Metric;
+use covey_runner::AgentIdentity;
 use covey_types::{Name, alert::MetricSubject};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

@@ -5,7 +5,9 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use covey_core::monitor::{Metric, MetricKind, MetricRecord, MetricSource, Point, SourceSummary};
+use covey_node_logic::monitor::{
+    Metric, MetricKind, MetricRecord, MetricSource, Point, SourceSummary,
+};
 use covey_types::Wall;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

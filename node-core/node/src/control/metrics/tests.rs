@@ -2,7 +2,7 @@
 
 use std::cmp::Reverse;
 
-use covey_core::monitor::{Histogram, Metric, MetricRecord, MetricSource, Sample};
+use covey_node_logic::monitor::{Histogram, Metric, MetricRecord, MetricSource, Sample};
 use covey_types::{Name, NodeId, Wall};
 use tempfile::TempDir;
 

@@ -1,6 +1,6 @@
 //! Division of a requested time range into steps. A window is widened to whole steps.
 
-use covey_core::monitor::Recorder;
+use covey_node_logic::monitor::Recorder;
 use covey_types::Wall;
 
 use super::{ApiResult, ErrorCode};

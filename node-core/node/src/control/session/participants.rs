@@ -1,6 +1,6 @@
 //! Participants as people write them: `NAME`, `model:NAME` and `person:COMPUTER`.
 
-use covey_state::sessions::ParticipantKind;
+use covey_cluster_logic::sessions::ParticipantKind;
 use covey_types::{Name, NodeId};
 
 /// Prefix of a model.

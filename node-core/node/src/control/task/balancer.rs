@@ -1,6 +1,6 @@
 //! Commands about the distribution of tasks to agents.
 
-use covey_state::balancer::{BalancerView, PreviewView, Queue, StrategyKind, Tasks};
+use covey_cluster_logic::balancer::{BalancerView, PreviewView, Queue, StrategyKind, Tasks};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 

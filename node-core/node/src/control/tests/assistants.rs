@@ -1,6 +1,6 @@
 //! Assistants at `/mcp`.
 
-use covey_core::Command;
+use covey_node_logic::Command;
 use covey_types::{NodeId, event::EventKind};
 use serde_json::{Value, json};
 use tokio::{

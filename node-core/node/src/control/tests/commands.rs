@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
-use covey_core::crdt::CrdtCommand;
-use covey_host::{AgentIdentity, JobIdentity, ProgramIdentity};
-use covey_os::clock;
-use covey_state::{
+use covey_cluster_logic::{
     coordination::{CoordinationCommand, CoordinationError},
     guard::{GuardError, Shortage},
     request_key::IdempotencyKey,
     settings::{SettingProblem, SettingsError},
 };
+use covey_node_logic::crdt::CrdtCommand;
+use covey_os::clock;
+use covey_runner::{AgentIdentity, JobIdentity, ProgramIdentity};
 use covey_types::{Name, certificate::Role, job::JobSpec, lease::LockKey, scope::ReplicationScope};
 use serde_json::{Value, json};
 

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_core::{
+use covey_node_logic::{
     node::NodeState,
     registry::{ChangeKind, ChangeView},
 };

@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use covey_core::problems::ProblemKind;
+use covey_node_logic::problems::ProblemKind;
 use serde_json::json;
 
 use super::{Site, eventually, expect_error, join, until};

@@ -1,6 +1,6 @@
 //! A node whose cluster lost its majority.
 
-use covey_core::problems::{ProblemKind, ProblemView};
+use covey_node_logic::problems::{ProblemKind, ProblemView};
 use serde_json::json;
 
 use super::{Site, builtin, eventually, expect_error, join, until};

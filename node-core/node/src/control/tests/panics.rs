@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_core::{Command, problems::ProblemKind};
+use covey_node_logic::{Command, problems::ProblemKind};
 use covey_types::Name;
 use serde_json::json;
 use tokio::time::{sleep, timeout};

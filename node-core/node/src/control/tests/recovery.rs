@@ -2,7 +2,7 @@
 
 use std::fs;
 
-use covey_core::problems::{ProblemKind, ProblemView};
+use covey_node_logic::problems::{ProblemKind, ProblemView};
 use covey_types::certificate::Role;
 use serde_json::{Value, json};
 
@@ -34,7 +34,7 @@ async fn cluster_continues_with_all_its_state_under_a_confirmed_successor() {
     until(&other, |views| views.status.nodes_known == 2).await;
     let newcomer = admit(&site, "finch", &heir, "operator").await;
 
-    let is_admin = |node: &covey_core::node::NodeView| node.role == Role::Admin;
+    let is_admin = |node: &covey_node_logic::node::NodeView| node.role == Role::Admin;
     for member in [&heir, &other, &newcomer] {
         let views = until(member, |views| views.status.nodes_alive == 3).await;
         let admins = views.nodes.iter().filter(|node| is_admin(node)).map(|node| node.id);

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, sync::Arc};
 
-use covey_core::{
+use covey_node_logic::{
     message::DiscoveryMethod,
     node::{AgentView, NodeState, NodeView, StatusView},
     pairing::{NearbyView, PairingView},
@@ -58,7 +58,7 @@ pub(super) fn agent(name: &str) -> AgentView {
         restart: RestartRule::default(),
         stop_ms: 30_000,
         should_run: true,
-        health: covey_core::node::AgentHealth::Healthy,
+        health: covey_node_logic::node::AgentHealth::Healthy,
         health_note: None,
         takeover: None,
         phase: Some(AgentPhase::Running),

@@ -10,9 +10,9 @@ mod round;
 
 use std::collections::BTreeMap;
 
-use covey_host::Host;
+use covey_cluster_logic::economics::{Economics, auction::AuctionPhase};
 use covey_os::task::reap;
-use covey_state::economics::{Economics, auction::AuctionPhase};
+use covey_runner::Host;
 use tokio::task::{AbortHandle, JoinSet};
 
 use super::Market;

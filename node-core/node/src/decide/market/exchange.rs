@@ -1,8 +1,6 @@
 //! Access to the ledger and the auctions for commands, agents and tasks of this node.
 
-use covey_host::AgentIdentity;
-use covey_raft::{Freshness, PROPOSE_TIMEOUT, Primitives, ProposeError};
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::{ApplyResponse, ClusterState, StatePart},
     economics::{
         Economics, EconomicsCommand, EconomicsResponse, Party,
@@ -11,6 +9,8 @@ use covey_state::{
     },
     request_key::IdempotencyKey,
 };
+use covey_raft::{Freshness, PROPOSE_TIMEOUT, Primitives, ProposeError};
+use covey_runner::AgentIdentity;
 use covey_types::{ClusterId, Name, NodeId, account::Account};
 
 use super::{BidOpening, SealedBidStore};

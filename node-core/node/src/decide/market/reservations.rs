@@ -3,15 +3,15 @@
 
 use std::time::Duration;
 
-use covey_core::Node;
-use covey_os::clock;
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::{ClusterState, StatePart},
     economics::{
         EconomicsCommand,
         reservation::{ReservationCommand, ReservationTarget, ReservationView, Reservations},
     },
 };
+use covey_node_logic::Node;
+use covey_os::clock;
 use covey_types::account::Account;
 use tokio::time::sleep;
 

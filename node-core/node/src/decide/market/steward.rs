@@ -7,12 +7,12 @@
 
 use std::time::Duration;
 
-use covey_host::Host;
-use covey_raft::{Primitives, ProposeError};
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::{ApplyError, Proposal, StatePart},
     economics::{EconomicsCommand, EconomicsError, auction, ledger},
 };
+use covey_raft::{Primitives, ProposeError};
+use covey_runner::Host;
 use futures::{StreamExt as _, stream};
 use tokio::time::{Instant, sleep_until};
 

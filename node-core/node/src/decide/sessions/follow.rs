@@ -6,9 +6,9 @@ use std::{
     time::Duration,
 };
 
+use covey_cluster_logic::{cluster_state::StatePart, sessions::Session};
 use covey_os::task::reap;
 use covey_raft::RaftGroup;
-use covey_state::{cluster_state::StatePart, sessions::Session};
 use tokio::{
     sync::watch,
     task::{AbortHandle, JoinSet},

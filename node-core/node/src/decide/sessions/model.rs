@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use axum::http::StatusCode;
-use covey_state::sessions::{ParticipantAnswer, ParticipantFailure, SessionRequest};
+use covey_cluster_logic::sessions::{ParticipantAnswer, ParticipantFailure, SessionRequest};
 use covey_types::{Epoch, Name, account::Account, event::Excerpt};
 use serde_json::{Value, json};
 use tokio::time::sleep;

@@ -1,6 +1,6 @@
 //! Requests of sessions as chats with a JSON schema, and the answers of models as responses.
 
-use covey_state::sessions::{InvalidOption, SessionRequest};
+use covey_cluster_logic::sessions::{InvalidOption, SessionRequest};
 use serde_json::{Map, Value, json};
 
 /// Field for the reasoning of the model. Models write the fields in the order of the schema, which

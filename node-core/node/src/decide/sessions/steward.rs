@@ -7,8 +7,7 @@ use std::{
     time::Duration,
 };
 
-use covey_raft::{PROPOSE_TIMEOUT, ProposeError, RaftGroup};
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::{ApplyError, ApplyResponse},
     sessions::{
         InvalidOption, ParticipantAnswer, ParticipantFailure, ParticipantKind, ParticipantResponse,
@@ -16,6 +15,7 @@ use covey_state::{
         protocol,
     },
 };
+use covey_raft::{PROPOSE_TIMEOUT, ProposeError, RaftGroup};
 use covey_types::{ContentId, Epoch, Name, NodeId, account::Account, event::Excerpt};
 use futures::{
     StreamExt as _,

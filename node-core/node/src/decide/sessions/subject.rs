@@ -2,8 +2,8 @@
 
 use std::path::Path;
 
-use covey_content::{ContentError, ContentStore, FileChunk};
-use covey_state::sessions::StoredSubject;
+use covey_blobs::{ContentError, ContentStore, FileChunk};
+use covey_cluster_logic::sessions::StoredSubject;
 use covey_types::{ContentId, NodeId};
 
 use crate::content::{Content, ContentFetchError};

@@ -2,10 +2,10 @@
 
 use std::path::Path;
 
-use covey_core::problems::{ProblemKind, ProblemView, Remedy};
+use covey_database::StoreFault;
+use covey_node_logic::problems::{ProblemKind, ProblemView, Remedy};
 use covey_os::volume::VolumeRefusal;
 use covey_raft::RaftStoreFault;
-use covey_store::StoreFault;
 use covey_types::{NodeId, alert::Subject, node_summary::DiskState};
 
 use crate::driver::NodeParts;

@@ -1,6 +1,6 @@
 //! Faults of HTTPS on this node.
 
-use covey_core::problems::{ProblemKind, ProblemView, Remedy};
+use covey_node_logic::problems::{ProblemKind, ProblemView, Remedy};
 use covey_types::{NodeId, alert::Subject};
 
 /// Returns one problem for all `faults`, which are sentences.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_core::problems::{ProblemKind, ProblemView, Remedy};
+use covey_node_logic::problems::{ProblemKind, ProblemView, Remedy};
 use covey_raft::{GroupView, RaftRole};
 use covey_types::alert::Subject;
 use tokio::time::Instant;

@@ -1,6 +1,6 @@
 //! Copies of models to this node that have failed, and files about models that are not written.
 
-use covey_core::problems::{ProblemKind, ProblemView, Remedy};
+use covey_node_logic::problems::{ProblemKind, ProblemView, Remedy};
 use covey_types::{NodeId, alert::Subject};
 
 use crate::serve::model_copies::{ModelCopyState, ModelCopyView};

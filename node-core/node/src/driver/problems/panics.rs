@@ -1,6 +1,6 @@
 //! Background tasks that have panicked, and were restarted.
 
-use covey_core::problems::{ProblemKind, ProblemView};
+use covey_node_logic::problems::{ProblemKind, ProblemView};
 use covey_os::task::TaskPanic;
 use covey_types::{NodeId, alert::Subject};
 

@@ -2,7 +2,7 @@
 
 use std::io::ErrorKind;
 
-use covey_core::problems::{ProblemKind, ProblemView};
+use covey_node_logic::problems::{ProblemKind, ProblemView};
 use covey_types::{NodeId, agent::Port, alert::Subject};
 
 use crate::serve::gateway::BlockedPort;

@@ -1,10 +1,10 @@
 //! Reservations that their holder is about to lose.
 
-use covey_core::{
+use covey_cluster_logic::economics::Economics;
+use covey_node_logic::{
     Node,
     problems::{ProblemKind, ProblemView, Remedy},
 };
-use covey_state::economics::Economics;
 use covey_types::{NodeId, alert::Subject};
 
 use crate::serve::reservations::{format_local_time, member_name, target_name};

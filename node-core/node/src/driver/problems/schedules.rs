@@ -2,8 +2,8 @@
 
 use std::collections::VecDeque;
 
-use covey_core::problems::{ProblemKind, ProblemView, Remedy};
-use covey_state::schedules::{RunState, ScheduledRun};
+use covey_cluster_logic::schedules::{RunState, ScheduledRun};
+use covey_node_logic::problems::{ProblemKind, ProblemView, Remedy};
 use covey_types::{Name, alert::Subject};
 
 /// Number of planned times that a run may outlast. A frequent schedule overlaps occasionally.

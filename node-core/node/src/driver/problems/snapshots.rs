@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use covey_content::DamagedTree;
-use covey_core::problems::{ProblemKind, ProblemView, Remedy};
+use covey_blobs::DamagedTree;
+use covey_node_logic::problems::{ProblemKind, ProblemView, Remedy};
 use covey_types::{Name, alert::Subject};
 
 /// Returns a problem for each agent with snapshots among the `damaged` trees.

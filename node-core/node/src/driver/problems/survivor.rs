@@ -2,7 +2,7 @@
 
 use std::{path::Path, time::Duration};
 
-use covey_core::problems::{ProblemKind, ProblemView, Remedy};
+use covey_node_logic::problems::{ProblemKind, ProblemView, Remedy};
 use covey_types::{
     ClusterId,
     alert::{ProblemSeverity, Subject},

@@ -12,8 +12,8 @@ use axum::{
     },
     response::Response,
 };
+use covey_cluster_logic::balancer::{JobView, Tasks};
 use covey_raft::ProposeError;
-use covey_state::balancer::{JobView, Tasks};
 use futures::{
     SinkExt as _, StreamExt as _,
     stream::{SplitSink, SplitStream},

@@ -6,11 +6,11 @@
 
 use std::{sync::OnceLock, time::Duration};
 
-use covey_os::entropy;
-use covey_state::{
+use covey_cluster_logic::{
     questions::{AnswerForm, QuestionPlan},
     sessions::SessionState,
 };
+use covey_os::entropy;
 use covey_types::{ClusterId, certificate::Role, mcp::Members};
 use serde::Deserialize;
 use serde_json::{Value, json, value::RawValue};

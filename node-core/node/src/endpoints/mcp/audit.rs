@@ -1,7 +1,7 @@
 //! Record of the calls of assistants, as events. Every member stores the events, so these contain no
 //! arguments and no results.
 
-use covey_core::Command;
+use covey_node_logic::Command;
 use covey_types::{
     Name,
     event::{AssistantOutcome, EventKind, Excerpt},

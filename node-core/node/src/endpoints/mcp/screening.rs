@@ -3,7 +3,7 @@
 //! A model may follow any text that it reads. Every device on the LAN can choose the name in a join
 //! request, and the paths in the log of an agent that is open to the LAN.
 
-use covey_core::node::AgentView;
+use covey_node_logic::node::AgentView;
 use covey_types::{Name, agent::Port, event::EventKind};
 use serde_json::Value;
 

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, fs, io, path::Path, time::Duration};
 
-use covey_core::Node;
+use covey_node_logic::Node;
 use covey_os::volume;
 use covey_types::{ClusterId, Name, Wall, wire};
 use parking_lot::Mutex;

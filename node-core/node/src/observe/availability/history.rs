@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use covey_core::node::{Evidence, Observation, ServiceState};
+use covey_node_logic::node::{Evidence, Observation, ServiceState};
 use covey_types::{Name, NodeId, Wall, wire};
 use serde::{Deserialize, Serialize};
 

@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap, time::Duration};
 
-use covey_core::node::{OutageCause, ServiceState};
+use covey_node_logic::node::{OutageCause, ServiceState};
 use covey_types::{NodeId, Wall};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, mem::discriminant, time::Duration};
 
-use covey_core::node::{Evidence, Observation, OutageCause, ServiceState, Sighting};
+use covey_node_logic::node::{Evidence, Observation, OutageCause, ServiceState, Sighting};
 use covey_types::{DurationExt as _, Name, NodeId, Wall};
 
 use super::history::{Interval, UptimeHistory};

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_core::node::{OutageCause, ServiceState};
+use covey_node_logic::node::{OutageCause, ServiceState};
 use covey_types::{DurationExt as _, Name, NodeId, Wall};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

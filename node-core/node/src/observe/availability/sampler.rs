@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_core::{Node, node::Sighting};
+use covey_node_logic::{Node, node::Sighting};
 use covey_os::clock;
 use covey_types::{
     ClusterId, DurationExt as _, Name, Wall,

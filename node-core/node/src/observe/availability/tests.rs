@@ -5,7 +5,7 @@ mod stories;
 
 use std::{collections::BTreeMap, fs, time::Duration};
 
-use covey_core::node::{Evidence, Observation, OutageCause, ServiceState, Sighting};
+use covey_node_logic::node::{Evidence, Observation, OutageCause, ServiceState, Sighting};
 use covey_types::{ClusterId, Name, NodeId, Wall};
 use parking_lot::Mutex;
 

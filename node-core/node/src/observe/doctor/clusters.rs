@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_core::problems::ProblemKind;
 use covey_net::CheckFailure;
+use covey_node_logic::problems::ProblemKind;
 use covey_types::hlc::Clock;
 
 use super::{CheckKind, CheckView, DoctorFacts, Verdict};

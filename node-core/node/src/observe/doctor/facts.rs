@@ -2,8 +2,8 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use covey_core::pairing::OwnRequestPhase;
 use covey_net::{Evidence, Network, SourceKind, SourceReport, SourceState};
+use covey_node_logic::pairing::OwnRequestPhase;
 use covey_types::{ClusterId, NodeId};
 
 use super::machine::{Firewall, MachineEvidence};

@@ -2,10 +2,10 @@
 
 use std::{collections::BTreeSet, net::IpAddr};
 
-use covey_core::node::NodeState;
 use covey_net::{
     CheckFailure, MulticastCheck, MulticastFailure, PeerCheck, ProbeResult, SourceKind, SourceState,
 };
+use covey_node_logic::node::NodeState;
 use covey_types::NodeId;
 
 use super::{CheckKind, CheckView, DoctorFacts, Verdict, facts::port_usage};

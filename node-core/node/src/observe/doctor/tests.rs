@@ -2,15 +2,15 @@
 
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
-use covey_core::{
+use covey_net::{
+    CheckFailure, DuplicateIdentity, Evidence, InterfaceAddress, MulticastCheck, MulticastFailure,
+    Network, PeerAnswer, PeerCheck, PortReport, ProbeResult, SourceKind, SourceReport, SourceState,
+};
+use covey_node_logic::{
     message::DiscoveryMethod,
     node::{NodeState, NodeView, StatusView},
     pairing::{NearbyView, PairingView},
     problems::{ProblemKind, ProblemView},
-};
-use covey_net::{
-    CheckFailure, DuplicateIdentity, Evidence, InterfaceAddress, MulticastCheck, MulticastFailure,
-    Network, PeerAnswer, PeerCheck, PortReport, ProbeResult, SourceKind, SourceReport, SourceState,
 };
 use covey_types::{ClusterId, NodeId, Wall, agent::ProgramPolicy, certificate::Role};
 

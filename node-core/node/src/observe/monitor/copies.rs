@@ -7,7 +7,7 @@ use std::{
     time::Duration,
 };
 
-use covey_core::{
+use covey_node_logic::{
     Node,
     monitor::Recorder,
     node::{NodeState, NodeView},
@@ -148,7 +148,7 @@ fn keepers_of(owner: NodeId, candidates: &[KeeperCandidate]) -> Vec<NodeId> {
 
 #[cfg(test)]
 mod tests {
-    use covey_core::monitor::MetricRecord;
+    use covey_node_logic::monitor::MetricRecord;
 
     use super::*;
 

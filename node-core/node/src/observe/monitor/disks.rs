@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_core::{
+use covey_node_logic::{
     Node,
     monitor::{Metric, MetricSource, Sample},
 };
@@ -52,7 +52,7 @@ impl UsedDisks {
             let read = move |node: &Node| requirements_of(node, &agents);
             let Ok(requirements) = base.requests.read(read).await else { return };
             if engine_folder.is_none() && requirements.contains(&Requirement::EngineSpace) {
-                engine_folder = covey_host::engine_folder().await;
+                engine_folder = covey_runner::engine_folder().await;
             }
 
             let paths = requirements.into_iter().filter_map(path_of).chain(engine_folder.clone());

@@ -6,9 +6,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_core::monitor::{AgentVitals, Histogram, Metric, MetricSource, Recorder, Sample, Vitals};
-use covey_host::{AgentMeasure, Host, JobMeasure, MachineMeasure, Sampler};
-use covey_state::settings::Names;
+use covey_cluster_logic::settings::Names;
+use covey_node_logic::monitor::{
+    AgentVitals, Histogram, Metric, MetricSource, Recorder, Sample, Vitals,
+};
+use covey_runner::{AgentMeasure, Host, JobMeasure, MachineMeasure, Sampler};
 use covey_types::{
     DurationExt as _, Name,
     node_summary::{GpuReading, MachineLoad, SensorReadings},

@@ -14,7 +14,7 @@ use std::{
     path::PathBuf,
 };
 
-use covey_core::monitor::{MetricRecord, Recorder};
+use covey_node_logic::monitor::{MetricRecord, Recorder};
 use serde::{Deserialize, Serialize};
 
 pub(crate) use self::mirror::MirrorQuery;

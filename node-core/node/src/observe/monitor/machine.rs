@@ -12,13 +12,13 @@ use std::{
     time::Duration,
 };
 
-use covey_core::{
+use covey_cluster_logic::settings::Values;
+use covey_node_logic::{
     monitor::{AlertEvaluator, Histogram, Metric, MetricSource, Point, Recorder},
     records::Breach,
 };
-use covey_host::Sampler;
 use covey_os::{clock, task::propagate_panic};
-use covey_state::settings::Values;
+use covey_runner::Sampler;
 use covey_types::{
     Epoch, Instant, Name, NodeId, Now, ShortName, Wall,
     alert::Subject,
@@ -77,7 +77,7 @@ struct MetricsState {
     /// Response times since the start of the node.
     latency: BTreeMap<Name, Histogram>,
     /// Latest agent counters, for Prometheus.
-    agent_counters: Vec<covey_host::AgentMeasure>,
+    agent_counters: Vec<covey_runner::AgentMeasure>,
 }
 
 /// Value of `clock_offset` while no offset is known.

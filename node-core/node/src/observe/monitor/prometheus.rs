@@ -5,8 +5,8 @@ use std::{
     fmt::{self, Write as _},
 };
 
-use covey_core::monitor::{Histogram, Metric, MetricKind, MetricUnit};
-use covey_host::AgentMeasure;
+use covey_node_logic::monitor::{Histogram, Metric, MetricKind, MetricUnit};
+use covey_runner::AgentMeasure;
 use covey_types::{
     Name, NodeId,
     alert::{MetricSubject, Subject},

@@ -2,7 +2,7 @@
 
 use std::{ops::Range, time::Duration};
 
-use covey_core::monitor::{Metric, MetricRecord, MetricSource};
+use covey_node_logic::monitor::{Metric, MetricRecord, MetricSource};
 use covey_types::{Name, NodeId, Wall, alert::Subject, certificate::Role};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

@@ -5,7 +5,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_core::monitor::{Metric, Recorder};
+use covey_node_logic::monitor::{Metric, Recorder};
 use covey_types::{Epoch, Name, ShortName};
 
 /// Latest reports of the agents on this node.

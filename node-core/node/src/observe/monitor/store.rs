@@ -6,7 +6,7 @@ use std::{
     path::PathBuf,
 };
 
-use covey_core::monitor::{
+use covey_node_logic::monitor::{
     Histogram, Metric, MetricKind, MetricRecord, MetricSource, Recorder, Sample,
 };
 use covey_types::{NodeId, wire};

@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeMap, time::Instant};
 
-use covey_core::monitor::{Metric, MetricSource, Sample};
-use covey_state::settings::Names;
+use covey_cluster_logic::settings::Names;
+use covey_node_logic::monitor::{Metric, MetricSource, Sample};
 use covey_types::{
     Name,
     agent::AgentKind,

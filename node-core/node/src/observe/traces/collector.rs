@@ -2,9 +2,9 @@
 
 use std::{collections::BTreeMap, future::pending, sync::Arc, time::Duration};
 
-use covey_core::{Input, Node};
-use covey_host::http_client;
-use covey_state::settings::Values;
+use covey_cluster_logic::settings::Values;
+use covey_node_logic::{Input, Node};
+use covey_runner::http_client;
 use covey_types::{NodeId, ids::TraceId};
 use hyper::StatusCode;
 use tokio::{

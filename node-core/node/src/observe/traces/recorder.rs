@@ -7,8 +7,8 @@ use std::{
     time::{Duration, Instant},
 };
 
+use covey_cluster_logic::guard::{Bucket, Quota};
 use covey_os::{clock, entropy};
-use covey_state::guard::{Bucket, Quota};
 use covey_types::{
     DurationExt as _, Name, NodeId,
     ids::{SpanId, TraceId},

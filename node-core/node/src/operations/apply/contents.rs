@@ -2,18 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use covey_core::{Node, node::AgentView};
-use covey_host::WriterScope;
-use covey_import::{
-    ClusterContents, ExistingAgent, ImportComparison, ImportPlan, ImportScope, ImportedSchedule,
-    ImportedTask,
-};
-use covey_os::clock;
-use covey_state::{
+use covey_cluster_logic::{
     balancer::{NewTask, Queue, TaskPayload},
     cluster_state::ClusterState,
     schedules::SchedulePlan,
 };
+use covey_import::{
+    ClusterContents, ExistingAgent, ImportComparison, ImportPlan, ImportScope, ImportedSchedule,
+    ImportedTask,
+};
+use covey_node_logic::{Node, node::AgentView};
+use covey_os::clock;
+use covey_runner::WriterScope;
 use covey_types::{Name, NodeId, agent::AgentSpec, job::JobSpec, secret::SecretName};
 
 use super::{PlanError, grants};
@@ -69,7 +69,7 @@ pub(crate) async fn compare(
             let scope = agent.adoption.as_ref().map_or(own_scope, |_| WriterScope::Adoption);
             comparison
                 .obstacles
-                .extend(Box::pin(covey_host::other_writer(&agent.spec, scope)).await);
+                .extend(Box::pin(covey_runner::other_writer(&agent.spec, scope)).await);
         }
         comparison.obstacles.extend(agent.adoption.iter().flat_map(|it| it.obstacles.clone()));
     }

@@ -4,8 +4,8 @@
 
 use std::io;
 
-use covey_host::GrantNeed;
 use covey_import::{ImportAction, ImportComparison, ImportSubject, ImportedAgent};
+use covey_runner::GrantNeed;
 use covey_types::agent::{AgentSpec, MountClass, difference::FieldChange};
 
 use crate::NodeHandle;

@@ -1,9 +1,9 @@
 //! Classes for the mounts of a plan.
 
-use covey_core::node::NodeView;
 use covey_import::{
     ClusterContents, ComputerFacts, ExistingAgent, ImportPlan, ImportedAgent, MountKind,
 };
+use covey_node_logic::node::NodeView;
 use covey_types::{
     Name,
     agent::{AgentSpec, MountClass, Project, Runtime, SystemPath},

@@ -2,9 +2,9 @@
 
 use std::{fs, path::Path, time::Duration};
 
-use covey_host::{MountSurvey, PathKind, SurveyedContainer};
 use covey_import::{ComputerFacts, MountFacts, MountKind, OtherMount};
 use covey_os::mount_table::{MountEntry, MountTable};
+use covey_runner::{MountSurvey, PathKind, SurveyedContainer};
 use covey_types::{
     Name,
     agent::{Project, SystemPath},
@@ -73,7 +73,7 @@ async fn describe_computer(
     computer: &mut ComputerFacts,
 ) -> Result<MountSurvey, String> {
     let survey = MountSurvey::take().await.map_err(|error| error.to_string())?;
-    let room = node.parts.content.run(covey_content::ContentStore::room).await;
+    let room = node.parts.content.run(covey_blobs::ContentStore::room).await;
     computer.room_bytes = room.map_err(|error| error.to_string())?;
 
     let mut others = Vec::new();

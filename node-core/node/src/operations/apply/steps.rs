@@ -2,13 +2,13 @@
 
 use std::{sync::Arc, time::Duration};
 
-use covey_core::{
-    Command,
-    node::{AgentHealth, AgentView, SpecVersionState},
-};
 use covey_import::{
     ClusterContents, ExistingAgent, ImportPlan, ImportStep, ImportSubject, ImportedAgent,
     ImportedSchedule, ImportedSecret,
+};
+use covey_node_logic::{
+    Command,
+    node::{AgentHealth, AgentView, SpecVersionState},
 };
 use covey_types::{
     Name, NodeId,

@@ -7,9 +7,9 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use covey_content::{ContentError, ContentStore, FileKind};
-use covey_core::Command;
-use covey_host::ComposeEngine;
+use covey_blobs::{ContentError, ContentStore, FileKind};
+use covey_node_logic::Command;
+use covey_runner::ComposeEngine;
 use covey_types::{
     Name, Wall,
     agent::{AgentPhase, Mount, Project, Replacement, Runtime, SnapshotCause},

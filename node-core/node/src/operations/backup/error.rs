@@ -2,7 +2,7 @@
 
 use std::io;
 
-use covey_content::ContentError;
+use covey_blobs::ContentError;
 use covey_types::{Name, agent::SpecError};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

@@ -18,8 +18,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use covey_content::{ContentError, ContentStore, FileOwnership};
-use covey_core::Node;
+use covey_blobs::{ContentError, ContentStore, FileOwnership};
+use covey_node_logic::Node;
 use covey_os::{clock, folder, mount_table::MountTable};
 use covey_types::{
     ContentId, Name, Wall,

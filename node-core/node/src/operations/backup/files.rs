@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use covey_content::{ContentError, ContentStore, FileChange, FileInfo, FileKind};
+use covey_blobs::{ContentError, ContentStore, FileChange, FileInfo, FileKind};
 use covey_types::{ContentId, Name};
 
 use super::{

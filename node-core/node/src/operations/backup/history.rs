@@ -5,7 +5,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use covey_core::{
+use covey_node_logic::{
     Command, Node,
     data::{DataRisk, DataStatus, StoredSnapshot},
     node::NodeState,

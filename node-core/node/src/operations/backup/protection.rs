@@ -3,8 +3,8 @@
 
 use std::{collections::BTreeMap, path::Path};
 
-use covey_content::{ContentError, ContentStore};
-use covey_core::node::NodeState;
+use covey_blobs::{ContentError, ContentStore};
+use covey_node_logic::node::NodeState;
 use covey_types::{
     ContentId, Name, NodeId, Wall,
     agent::{MountClass, MountReason, MountRecord, Project},

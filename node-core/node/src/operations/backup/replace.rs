@@ -11,8 +11,8 @@ use std::{
     time::Duration,
 };
 
-use covey_content::StoredFolder;
-use covey_core::{Command, CommandError, data::ReplacementProgress};
+use covey_blobs::StoredFolder;
+use covey_node_logic::{Command, CommandError, data::ReplacementProgress};
 use covey_os::entropy;
 use covey_types::{
     ContentId, Name, NodeId,

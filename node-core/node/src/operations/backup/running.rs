@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, fmt::Display, sync::Arc};
 
-use covey_core::Command;
+use covey_node_logic::Command;
 use covey_types::Name;
 use parking_lot::Mutex;
 use tokio::{sync::oneshot, task::JoinSet};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use chrono::{DateTime, NaiveDate, NaiveDateTime, TimeZone as _};
 use chrono_tz::Tz;
-use covey_state::settings;
+use covey_cluster_logic::settings;
 use covey_types::{DurationExt as _, Wall};
 
 use super::{

@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use covey_host::PathKind;
+use covey_runner::PathKind;
 use covey_types::{
     agent::{AgentSpec, MountClass},
     secret::SecretName,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, Node, migration::HandOverReason, problems::Operation};
+use covey_node_logic::{Command, Node, migration::HandOverReason, problems::Operation};
 use covey_types::{Name, NodeId, agent::AgentPhase};
 use tokio::{
     task::spawn_blocking,

@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-use covey_core::{Node, node::NodeState};
+use covey_node_logic::{Node, node::NodeState};
 use covey_types::{ContentId, Name, NodeId, agent::DataSnapshot, certificate::Role};
 
 use super::{RetireError, RetirementObstacle, RetirementObstacleKind};

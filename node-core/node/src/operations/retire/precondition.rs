@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_core::{Node, problems::Operation};
+use covey_node_logic::{Node, problems::Operation};
 use tokio::time::{Instant, sleep};
 
 use super::RetireError;

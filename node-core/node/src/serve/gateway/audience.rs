@@ -15,7 +15,7 @@ use axum::{
     response::{IntoResponse as _, Response},
     serve::Listener,
 };
-use covey_host::ContainerNetwork;
+use covey_runner::ContainerNetwork;
 use covey_types::Name;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::net::{TcpListener, TcpStream};

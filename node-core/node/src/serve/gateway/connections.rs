@@ -7,7 +7,7 @@ use std::{
 };
 
 use axum::body::Body;
-use covey_core::outbox::Route;
+use covey_node_logic::outbox::Route;
 use covey_os::task::Task;
 use covey_types::{Name, NodeId};
 use hyper::client::conn::http1::SendRequest;

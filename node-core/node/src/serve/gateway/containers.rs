@@ -7,7 +7,7 @@ use std::{
     io,
 };
 
-use covey_host::ContainerNetwork;
+use covey_runner::ContainerNetwork;
 use covey_types::Name;
 use futures::{
     StreamExt as _,

@@ -46,7 +46,7 @@ fn pause_before_detour(routes: &Routes, service: &Name, node: NodeId) -> Option<
 
 #[cfg(test)]
 mod tests {
-    use covey_core::outbox::{Detours, Route};
+    use covey_node_logic::outbox::{Detours, Route};
     use covey_types::Epoch;
     use futures::FutureExt as _;
 

@@ -2,8 +2,8 @@
 
 use std::net::IpAddr;
 
-use covey_core::outbox::Entrance;
-use covey_state::settings::Subnets;
+use covey_cluster_logic::settings::Subnets;
+use covey_node_logic::outbox::Entrance;
 use covey_types::{Name, network::NetworkId};
 use tokio::sync::watch;
 

@@ -1,7 +1,7 @@
 //! Headers of requests, and the first bytes at a TCP port and in a tunnel, under fuzzing.
 
 use axum::http::{HeaderName, HeaderValue, Request, Version};
-use covey_sim::fuzz::{Parser, consume, seeds_of};
+use covey_simulator::fuzz::{Parser, consume, seeds_of};
 
 use super::{Downstream, browser, headers, names, tunnel::PortRequest};
 

@@ -10,7 +10,7 @@ use axum::{
     extract::Request,
     http::{HeaderValue, StatusCode, Uri, Version, header, request::Parts, uri::Scheme},
 };
-use covey_core::outbox::Route;
+use covey_node_logic::outbox::Route;
 use covey_types::Name;
 use futures::FutureExt as _;
 use hyper::{

@@ -345,7 +345,7 @@ mod tests {
     use std::future::ready;
 
     use axum::http::Method;
-    use covey_core::outbox::Route;
+    use covey_node_logic::outbox::Route;
     use covey_types::{Epoch, NodeId};
     use futures::stream;
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _, duplex};

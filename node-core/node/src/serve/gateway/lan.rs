@@ -3,7 +3,7 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr, time::Duration};
 
-use covey_core::outbox::Entrance;
+use covey_node_logic::outbox::Entrance;
 use covey_os::task::Task;
 use covey_types::{Name, agent::Port, network::NetworkId};
 use tokio::{net::TcpListener, time::sleep};

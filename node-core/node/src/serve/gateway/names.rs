@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use covey_core::outbox::Entrance;
+use covey_node_logic::outbox::Entrance;
 use covey_types::Name;
 
 use super::{
@@ -98,7 +98,7 @@ pub(super) fn is_private_host(host: &str) -> bool {
 mod tests {
     use std::collections::BTreeSet;
 
-    use covey_core::outbox::Route;
+    use covey_node_logic::outbox::Route;
     use covey_types::{Epoch, NodeId};
 
     use super::*;

@@ -5,7 +5,7 @@ use std::{
     mem,
 };
 
-use covey_core::Node;
+use covey_node_logic::Node;
 use covey_os::clock;
 use covey_types::{Name, NodeId};
 use futures::future::join_all;

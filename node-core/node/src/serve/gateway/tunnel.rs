@@ -8,10 +8,10 @@ use std::{
     time::Duration,
 };
 
-use covey_core::outbox::Route;
-use covey_host::Host;
 use covey_net::Tunnel;
+use covey_node_logic::outbox::Route;
 use covey_os::task::TaskSet;
+use covey_runner::Host;
 use covey_types::{Epoch, Name, agent::PortProtocol, certificate::Role};
 use serde::{Deserialize, Serialize};
 use tokio::{

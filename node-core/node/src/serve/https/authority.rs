@@ -5,7 +5,7 @@
 use std::{collections::BTreeSet, io, time::Duration};
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use covey_core::records::TlsAuthority;
+use covey_node_logic::records::TlsAuthority;
 use covey_os::entropy::EntropyError;
 use covey_types::Wall;
 use rcgen::{

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use covey_core::records::TlsAuthority;
+use covey_node_logic::records::TlsAuthority;
 use covey_types::{Wall, secret::SecretName};
 use rustls::{
     pki_types::{CertificateDer, PrivateKeyDer, PrivatePkcs8KeyDer, UnixTime, pem::PemObject as _},

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use covey_core::Node;
+use covey_node_logic::Node;
 use covey_types::{
     NodeId,
     agent::{Port, PortReach},

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, Node};
+use covey_node_logic::{Command, Node};
 use covey_os::clock;
 use covey_types::{NodeId, certificate::Role};
 use serde::{Deserialize, Serialize};

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use covey_core::{
+use covey_node_logic::{
     Command, Node,
     records::{SharedKey, SharedValue, TlsAuthority},
 };

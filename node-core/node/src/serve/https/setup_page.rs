@@ -5,7 +5,7 @@ use axum::{
     http::{StatusCode, header},
     response::{Html, IntoResponse as _, Response},
 };
-use covey_core::records::TlsAuthority;
+use covey_node_logic::records::TlsAuthority;
 
 /// The page omits the fingerprint on purpose: an attacker in the network would replace it together
 /// with the certificate.

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use covey_core::Node;
+use covey_node_logic::Node;
 use covey_os::task::Task;
 use covey_types::{
     Name,

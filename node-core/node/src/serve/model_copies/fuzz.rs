@@ -2,7 +2,7 @@
 
 use std::path::{Component, Path};
 
-use covey_sim::fuzz::consume;
+use covey_simulator::fuzz::consume;
 
 use super::{gguf, layers, registry::parse_range};
 

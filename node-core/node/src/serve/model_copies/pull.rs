@@ -7,8 +7,8 @@
 use std::{io, time::Duration};
 
 use axum::{body::Body, http::Method};
-use covey_host::Host;
 use covey_net::Net;
+use covey_runner::Host;
 use covey_types::ids::hex;
 use futures::TryStreamExt as _;
 use serde_json::{Value, json};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_host::Host;
 use covey_net::Net;
+use covey_runner::Host;
 use covey_types::{NodeId, agent::ProgramPolicy, certificate::Role};
 use tokio::time::{sleep, timeout};
 

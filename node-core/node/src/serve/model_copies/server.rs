@@ -6,8 +6,8 @@ use axum::{
     body::{Body, to_bytes},
     http::{Method, Request, StatusCode, header},
 };
-use covey_host::Host;
 use covey_os::task::Task;
+use covey_runner::Host;
 use covey_types::{Name, agent::PortProtocol};
 use futures::FutureExt as _;
 use hyper::client::conn::http1;

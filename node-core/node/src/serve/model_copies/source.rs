@@ -10,8 +10,8 @@ use std::{
 
 use axum::http::Method;
 use cap_std::{ambient_authority, fs::Dir};
-use covey_host::Host;
 use covey_net::Tunnel;
+use covey_runner::Host;
 use covey_types::{Name, NodeId};
 use serde_json::{Value, json};
 use tokio::{

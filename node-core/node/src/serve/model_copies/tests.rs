@@ -208,7 +208,7 @@ fn messages_of_the_tunnel_keep_their_encoding() {
 fn check_messages<T: Debug + Serialize + DeserializeOwned>(name: &str) {
     let write = |message: &T| wire::to_bytes(message).unwrap();
     let read = |bytes| wire::from_bytes(bytes).ok();
-    covey_sim::corpus::check(name, |from| T::deserialize(from), write, read);
+    covey_simulator::corpus::check(name, |from| T::deserialize(from), write, read);
 }
 
 fn record() -> CopyRecord {

@@ -5,7 +5,7 @@ mod tests;
 
 use std::{collections::BTreeMap, iter::once, sync::Arc, time::Duration};
 
-use covey_state::settings::{Names, Values};
+use covey_cluster_logic::settings::{Names, Values};
 use covey_types::{Name, NodeId};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

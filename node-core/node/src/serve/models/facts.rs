@@ -2,7 +2,7 @@
 
 use std::{net::Ipv4Addr, time::Duration};
 
-use covey_host::http_client;
+use covey_runner::http_client;
 use hyper::HeaderMap;
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, future::ready, path::PathBuf, time::Duration};
 
-use covey_core::Node;
+use covey_node_logic::Node;
 use covey_types::{Name, NodeId, certificate::Role};
 use serde::{Deserialize, Serialize};
 

@@ -6,7 +6,7 @@
 use std::{collections::BTreeMap, mem, sync::Arc, time::Duration};
 
 use chrono::{DateTime, Datelike as _};
-use covey_core::{
+use covey_node_logic::{
     Command, Node,
     node::ModelKeyCommand,
     records::{KeyUsage, UsageDate},

@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeMap, net::Ipv4Addr, time::Duration};
 
-use covey_core::node::AgentView;
-use covey_host::{
+use covey_node_logic::node::AgentView;
+use covey_runner::{
     AgentIdentity, Host,
     http_client::{self, HttpClientError},
 };

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_host::http_client::{self, HttpClientError};
-use covey_state::settings::{AlertTarget, MailServer};
+use covey_cluster_logic::settings::{AlertTarget, MailServer};
+use covey_runner::http_client::{self, HttpClientError};
 use covey_types::secret::{SecretName, SecretValue};
 use hyper::StatusCode;
 use tokio::time::timeout;

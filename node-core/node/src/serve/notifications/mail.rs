@@ -1,7 +1,7 @@
 //! Notifications by email, through the SMTP server of the setting `alerts.smtp`.
 
-use covey_host::{CertificateError, http_client::is_loopback};
-use covey_state::settings::{MailServer, SmtpUrl};
+use covey_cluster_logic::settings::{MailServer, SmtpUrl};
+use covey_runner::{CertificateError, http_client::is_loopback};
 use lettre::{
     Address, AsyncSmtpTransport, AsyncTransport as _, Message, Tokio1Executor,
     address::AddressError,

@@ -1,11 +1,11 @@
 //! Notifications in the form in which they leave the node.
 
 use base64::{Engine as _, engine::general_purpose::STANDARD};
-use covey_core::{
+use covey_cluster_logic::questions::QuestionView;
+use covey_node_logic::{
     Node,
     problems::{NotificationContent, ProblemKey, ProblemSeverity},
 };
-use covey_state::questions::QuestionView;
 use covey_types::{Wall, alert::Subject};
 use serde_json::{Value, json};
 

@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, time::Duration};
 
-use covey_state::questions::QuestionView;
+use covey_cluster_logic::questions::QuestionView;
 use covey_types::{NodeId, agent::Port, certificate::Role};
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;
@@ -88,7 +88,7 @@ impl PairedPanel {
 
 #[cfg(test)]
 mod tests {
-    use covey_state::questions::{AnswerForm, QuestionState};
+    use covey_cluster_logic::questions::{AnswerForm, QuestionState};
     use covey_types::Wall;
 
     use super::*;

@@ -1,6 +1,6 @@
 //! Every setting is changed, and its effect is observed.
 
-use covey_state::settings::SCHEMA;
+use covey_cluster_logic::settings::SCHEMA;
 use serde_json::{Value, json};
 
 use super::{TestNode, eventually, guards};
@@ -53,7 +53,7 @@ async fn observe(node: &TestNode, key: &str) {
         "calls.timeout" => check_call_timeout(node).await,
         "cluster.name" => check_cluster_name(node, key).await,
         "drains.deadline" => check_drain_deadline(node).await,
-        // `covey_core::event_store::tests` covers the effect of the age.
+        // `covey_node_logic::event_store::tests` covers the effect of the age.
         "events.age" => {
             node.set(key, "1h").await;
             assert_eq!(event_statistics(node).await["max_age_ms"], 3_600_000);
@@ -92,9 +92,9 @@ async fn observe(node: &TestNode, key: &str) {
             assert_eq!(balancer["max_in_flight"], 3);
         }
         // These settings are tested elsewhere. The first two:
-        // `covey_state::balancer::tests::strategies`.
+        // `covey_cluster_logic::balancer::tests::strategies`.
         "tasks.cpu" | "tasks.memory" |
-        // `covey_core::node::tests::settings`.
+        // `covey_node_logic::node::tests::settings`.
         "placement.weight" |
         // `covey_node::base::logging`.
         "log.level" |
@@ -126,7 +126,7 @@ async fn check_market_ask(node: &TestNode, key: &str) {
         .await;
 }
 
-/// Checks that a setting reaches its alert rule. `covey_core::monitor::tests::judge` and the test
+/// Checks that a setting reaches its alert rule. `covey_node_logic::monitor::tests::judge` and the test
 /// below cover the effect of thresholds.
 async fn check_alert_threshold(node: &TestNode, key: &str) {
     let (value, rule, field, expected) = match key {

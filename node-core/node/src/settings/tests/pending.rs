@@ -1,6 +1,6 @@
 //! Layers, events, and pending changes.
 
-use covey_state::{
+use covey_cluster_logic::{
     request_key::IdempotencyKey,
     settings::{ChangeOrigin, SettingChange, SettingTarget, Settings, SettingsCommand},
 };

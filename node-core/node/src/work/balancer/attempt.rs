@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_state::balancer::{AttemptEnd, Settlement, TaskCall, TaskValue};
+use covey_cluster_logic::balancer::{AttemptEnd, Settlement, TaskCall, TaskValue};
 use covey_types::DurationExt as _;
 
 use super::SchemaValidator;

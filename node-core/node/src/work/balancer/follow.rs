@@ -5,18 +5,18 @@ use std::{
     time::Duration,
 };
 
-use covey_os::{
-    entropy,
-    task::{Task, propagate_panic, reap},
-};
-use covey_raft::ConsensusHandle;
-use covey_state::{
+use covey_cluster_logic::{
     balancer::{
         AttemptEnd, DispatchRound, Dispatcher, LoadLimits, OpenTasks, Queue, Settlement,
         TaskCandidate, TaskCommand, TaskState, Tasks,
     },
     cluster_state::{ClusterState, StatePart},
 };
+use covey_os::{
+    entropy,
+    task::{Task, propagate_panic, reap},
+};
+use covey_raft::ConsensusHandle;
 use covey_types::NodeId;
 use tokio::{
     sync::mpsc,

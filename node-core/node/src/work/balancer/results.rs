@@ -2,11 +2,11 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_raft::{ConsensusHandle, PROPOSE_TIMEOUT, ProposeError};
-use covey_state::{
+use covey_cluster_logic::{
     balancer::{AttemptEnd, Queue, Settlement, TaskCommand, TaskState, Tasks},
     cluster_state::ClusterState,
 };
+use covey_raft::{ConsensusHandle, PROPOSE_TIMEOUT, ProposeError};
 use tokio::{
     sync::mpsc,
     task::JoinSet,
@@ -161,7 +161,7 @@ fn estimated_size(settlement: &Settlement) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use covey_state::balancer::{ApplyContext, NewTask, TaskAssignment, TaskValue};
+    use covey_cluster_logic::balancer::{ApplyContext, NewTask, TaskAssignment, TaskValue};
     use covey_types::{Name, NodeId, Wall, job::JobSpec};
 
     use super::*;

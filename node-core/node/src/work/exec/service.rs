@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use covey_host::{ExecStreams, Host};
 use covey_net::Tunnel;
 use covey_raft::ConsensusHandle;
+use covey_runner::{ExecStreams, Host};
 use covey_types::{
     NodeId,
     agent::AgentSpec,

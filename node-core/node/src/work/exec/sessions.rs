@@ -2,12 +2,12 @@
 
 use std::{collections::BTreeMap, future::pending, io, sync::Arc, time::Duration};
 
-use covey_host::ExecStreams;
 use covey_net::{Net, Tunnel};
 use covey_os::{
     entropy,
     task::{Task, TaskSet},
 };
+use covey_runner::ExecStreams;
 use covey_types::{
     Name, NodeId,
     exec::{ExecCommand, ExecInput, ExecOutput},

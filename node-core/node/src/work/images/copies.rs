@@ -2,9 +2,9 @@
 
 use std::io;
 
-use covey_core::{Input, Node, records::ImageFinding};
-use covey_host::{Host, ImageStore, check_requirement};
 use covey_net::{Net, Tunnel};
+use covey_node_logic::{Input, Node, records::ImageFinding};
+use covey_runner::{Host, ImageStore, check_requirement};
 use covey_types::{
     Name, NodeId,
     agent::{

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_core::Node;
+use covey_node_logic::Node;
 use covey_types::{
     Name, NodeId,
     agent::{AgentSpec, Runtime, image::ServiceImages},

@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, ops::Range, time::Duration};
 
 use chrono::{DateTime, Timelike as _};
 use chrono_tz::Tz;
-use covey_core::{Command, Node, node::SpecVersionState};
+use covey_node_logic::{Command, Node, node::SpecVersionState};
 use covey_os::clock;
 use covey_types::{
     Name, NodeId, Wall,

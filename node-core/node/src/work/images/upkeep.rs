@@ -5,13 +5,13 @@ use std::{
     time::Duration,
 };
 
-use covey_core::{
+use covey_node_logic::{
     Node,
     node::WatchedImages,
     records::{ImageCheck, ImageFinding, ImagePresence},
 };
-use covey_host::ImageStore;
 use covey_os::clock;
+use covey_runner::ImageStore;
 use covey_types::{Name, Wall, agent::image::ServiceImages, event::Excerpt};
 use tokio::time::Instant;
 

@@ -13,12 +13,12 @@ use std::{
 };
 
 use cap_std::{ambient_authority, fs::Dir};
-use covey_content::ContentError;
-use covey_host::{
+use covey_blobs::ContentError;
+use covey_cluster_logic::balancer::{AttemptEnd, JobTerms, NewTask, Queue, Task, TaskValue};
+use covey_os::folder;
+use covey_runner::{
     Host, JobError, JobIdentity, JobProgram, JobSpool, JobStream, LeftoverOrigin, Leftovers,
 };
-use covey_os::folder;
-use covey_state::balancer::{AttemptEnd, JobTerms, NewTask, Queue, Task, TaskValue};
 use covey_types::{
     ContentId, DurationExt as _, Name, NodeId,
     agent::{DataFolder, Isolation, Program},
@@ -683,7 +683,7 @@ fn remove(folder: &Path) {
 
 #[cfg(test)]
 mod tests {
-    use covey_content::ContentStore;
+    use covey_blobs::ContentStore;
 
     use super::*;
 

@@ -3,9 +3,9 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use covey_core::Input;
+use covey_cluster_logic::cluster_state::ClusterState;
+use covey_node_logic::Input;
 use covey_raft::{ConsensusHandle, RaftGroup};
-use covey_state::cluster_state::ClusterState;
 use covey_types::ContentId;
 use tokio::sync::mpsc;
 

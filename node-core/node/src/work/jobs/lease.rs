@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
+use covey_cluster_logic::balancer::Task;
 use covey_os::clock;
-use covey_state::balancer::Task;
 use tokio::time::{Instant, sleep};
 
 /// Interval between two checks; also the delay until a run ends after a long sleep.

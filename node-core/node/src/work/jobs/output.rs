@@ -2,16 +2,16 @@
 
 use std::{collections::BTreeMap, mem, path::PathBuf, sync::Arc, time::Duration};
 
-use covey_content::{ContentError, ContentStore, FileChunk, ObjectId};
-use covey_core::secrets::Envelope;
-use covey_host::{JobSpool, JobStream, OutputFrame};
-use covey_net::{Net, Tunnel};
-use covey_os::task::TaskSet;
-use covey_raft::{ConsensusHandle, ProposeError};
-use covey_state::{
+use covey_blobs::{ContentError, ContentStore, FileChunk, ObjectId};
+use covey_cluster_logic::{
     balancer::{Task, TaskPhase},
     cluster_state::StatePart,
 };
+use covey_net::{Net, Tunnel};
+use covey_node_logic::secrets::Envelope;
+use covey_os::task::TaskSet;
+use covey_raft::{ConsensusHandle, ProposeError};
+use covey_runner::{JobSpool, JobStream, OutputFrame};
 use covey_types::{ContentId, NodeId, certificate::Role, job::JobResult};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};

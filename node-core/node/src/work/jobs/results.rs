@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use covey_state::cluster_state::ClusterState;
+use covey_cluster_logic::cluster_state::ClusterState;
 use covey_types::{ContentId, NodeId};
 use futures::{StreamExt as _, stream};
 

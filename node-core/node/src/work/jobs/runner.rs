@@ -5,12 +5,12 @@ use std::{
     time::Duration,
 };
 
-use covey_os::task::{Task, propagate_panic};
-use covey_raft::ConsensusHandle;
-use covey_state::{
+use covey_cluster_logic::{
     balancer::{AttemptEnd, Settlement},
     cluster_state::ClusterState,
 };
+use covey_os::task::{Task, propagate_panic};
+use covey_raft::ConsensusHandle;
 use covey_types::Name;
 use tokio::{
     sync::{mpsc, oneshot},

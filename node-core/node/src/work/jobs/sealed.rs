@@ -8,9 +8,9 @@
 use std::{io, mem};
 
 use base64::{Engine as _, prelude::BASE64_STANDARD};
-use covey_core::secrets::Envelope;
-use covey_host::JobIdentity;
+use covey_node_logic::secrets::Envelope;
 use covey_os::entropy;
+use covey_runner::JobIdentity;
 use covey_types::{secret::SecretValue, wire};
 use memchr::{memchr, memmem};
 

@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeSet, io};
 
+use covey_cluster_logic::balancer::{JobView, TaskPhase};
 use covey_raft::PROPOSE_TIMEOUT;
-use covey_state::balancer::{JobView, TaskPhase};
 use covey_types::job::JobSpec;
 
 use super::{MapError, MapItemView, MapPlan, Maps};

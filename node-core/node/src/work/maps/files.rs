@@ -15,7 +15,7 @@ use cap_std::{
     ambient_authority,
     fs::{Dir, FileType},
 };
-use covey_content::{ContentError, ContentStore};
+use covey_blobs::{ContentError, ContentStore};
 use covey_types::ContentId;
 use tar::{Builder, EntryType, Header};
 

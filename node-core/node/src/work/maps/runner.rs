@@ -11,11 +11,11 @@ use std::{
     time::Duration,
 };
 
-use covey_raft::{PROPOSE_TIMEOUT, ProposeError, RaftGroup};
-use covey_state::{
+use covey_cluster_logic::{
     balancer::{JobView, MapPosition, NewTask, Task, TaskCommand, TaskError, Tasks},
     cluster_state::{ApplyError, ApplyResponse, ClusterState, StatePart},
 };
+use covey_raft::{PROPOSE_TIMEOUT, ProposeError, RaftGroup};
 use covey_types::Name;
 use tokio::{
     sync::{mpsc, watch},

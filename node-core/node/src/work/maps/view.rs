@@ -2,7 +2,7 @@
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
-use covey_state::{
+use covey_cluster_logic::{
     balancer::{Task, TaskEnd, TaskPhase, TaskState},
     cluster_state::ClusterState,
 };
@@ -321,7 +321,7 @@ fn program_name(line: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use covey_state::balancer::{ApplyContext, MapPosition, NewTask, TaskCommand, Tasks};
+    use covey_cluster_logic::balancer::{ApplyContext, MapPosition, NewTask, TaskCommand, Tasks};
     use covey_types::job::JobSpec;
 
     use super::*;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_core::{Command, Input, migration::HandOverReason};
+use covey_node_logic::{Command, Input, migration::HandOverReason};
 use tokio::time::{sleep, timeout};
 
 use crate::base::{Base, requests::DriverRequest};

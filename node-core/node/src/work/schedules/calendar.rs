@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use chrono::DateTime;
 use chrono_tz::Tz;
-use covey_state::schedules::{MissedRule, Schedule};
+use covey_cluster_logic::schedules::{MissedRule, Schedule};
 use covey_types::Wall;
 use croner::{
     Cron, CronError,

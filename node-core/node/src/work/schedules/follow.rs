@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use covey_os::clock;
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::{ClusterState, StatePart},
     schedules::{Schedule, ScheduleCommand, Schedules},
 };
+use covey_os::clock;
 use covey_types::{Name, Wall};
 use futures::future::join_all;
 use tokio::time::{Instant, sleep_until};

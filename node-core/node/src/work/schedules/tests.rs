@@ -5,12 +5,12 @@ use std::{collections::BTreeMap, iter::successors};
 
 use chrono::{DateTime, NaiveDate, NaiveDateTime, NaiveTime};
 use chrono_tz::Tz;
-use covey_sim::rng::SimRng;
-use covey_state::{
+use covey_cluster_logic::{
     balancer::{NewTask, TaskCommand},
     cluster_state::{ApplyResult, ClusterState, Proposal, ProposalEntry},
     schedules::{MissedRule, OverlapRule, Schedule, ScheduleCommand, SchedulePlan},
 };
+use covey_simulator::rng::SimRng;
 use covey_types::{Name, NodeId, Wall, job::JobSpec};
 
 use super::{Calendar, Due};

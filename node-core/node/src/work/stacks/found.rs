@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use covey_core::Node;
-use covey_host::{ComposeEngine, ComposeProject};
 use covey_import::ComposeOrigin;
+use covey_node_logic::Node;
+use covey_runner::{ComposeEngine, ComposeProject};
 use covey_types::{NodeId, certificate::Role};
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;

@@ -2,8 +2,8 @@
 
 use std::{fs, io, path::PathBuf};
 
-use covey_host::OldContainer;
 use covey_os::{folder, volume};
+use covey_runner::OldContainer;
 use covey_types::Name;
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;

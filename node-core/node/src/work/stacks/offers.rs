@@ -3,7 +3,7 @@
 
 use std::{io, sync::Arc};
 
-use covey_core::Node;
+use covey_node_logic::Node;
 use covey_types::Name;
 use tokio::sync::{OwnedRwLockReadGuard, RwLock};
 

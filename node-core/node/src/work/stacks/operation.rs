@@ -2,13 +2,13 @@
 
 use std::{collections::BTreeMap, io, sync::Arc, time::Duration};
 
-use covey_core::{
+use covey_import::ImportedAgent;
+use covey_node_logic::{
     Command, Node,
     node::AgentView,
     problems::{ProblemKind, ProblemView},
 };
-use covey_host::{ComposeEngine, CopyProgress};
-use covey_import::ImportedAgent;
+use covey_runner::{ComposeEngine, CopyProgress};
 use covey_types::{Name, alert::Subject};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};

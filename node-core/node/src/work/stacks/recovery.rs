@@ -3,12 +3,12 @@
 
 use std::{io, time::Duration};
 
-use covey_core::{
+use covey_node_logic::{
     Command, Node,
     node::{AgentHealth, AgentView},
     problems::ProblemView,
 };
-use covey_host::{ComposeEngine, OldContainer};
+use covey_runner::{ComposeEngine, OldContainer};
 use covey_types::agent::{AgentPhase, ServicePhase};
 use tokio::time::sleep;
 

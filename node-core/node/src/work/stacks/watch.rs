@@ -2,11 +2,11 @@
 
 use std::{sync::Arc, time::Duration};
 
-use covey_core::{
+use covey_node_logic::{
     Node,
     problems::{ProblemKind, ProblemView},
 };
-use covey_host::{ComposeEngine, WriterScope};
+use covey_runner::{ComposeEngine, WriterScope};
 use covey_types::{NodeId, agent::AgentSpec, alert::Subject};
 use futures::future::join_all;
 use tokio::time::{Instant, sleep};
@@ -80,7 +80,7 @@ pub(super) async fn foreign_containers(base: Base, stacks: Stacks) {
         let search = async {
             let mut problems = Vec::new();
             for spec in &specs {
-                let writer = Box::pin(covey_host::other_writer(spec, WriterScope::Home)).await;
+                let writer = Box::pin(covey_runner::other_writer(spec, WriterScope::Home)).await;
                 problems.extend(writer.map(|writer| problem(spec, &writer)));
             }
             stacks.set_foreign_containers(problems);

@@ -7,8 +7,8 @@ use std::{
     path::{Path, PathBuf},
 };
 
+use covey_cluster_logic::cluster_state::{Overlay, ProposalEntry};
 use covey_os::{clock, folder};
-use covey_state::cluster_state::{Overlay, ProposalEntry};
 use covey_types::wire;
 use serde::{Serialize, de::DeserializeOwned};
 
@@ -140,7 +140,7 @@ fn has_later_entry(bytes: &[u8]) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use covey_state::{
+    use covey_cluster_logic::{
         balancer::{NewTask, TaskCommand},
         cluster_state::ClusterState,
     };

@@ -2,14 +2,14 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use covey_sim::{
-    linear::{CounterOp, History, LockOp, LockRet, OpResult, Operation, VariableOp, VariableRet},
-    rng::SimRng,
-};
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::{ApplyError, ApplyResponse},
     coordination::{Coordination, CoordinationCommand, CoordinationError, CoordinationResponse},
     request_key::IdempotencyKey,
+};
+use covey_simulator::{
+    linear::{CounterOp, History, LockOp, LockRet, OpResult, Operation, VariableOp, VariableRet},
+    rng::SimRng,
 };
 use covey_types::{
     Name,

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use covey_sim::rng::SimRng;
+use covey_simulator::rng::SimRng;
 
 /// Each machine's view of every other machine.
 #[derive(Debug)]

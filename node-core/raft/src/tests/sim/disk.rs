@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use covey_sim::rng::SimRng;
+use covey_simulator::rng::SimRng;
 use covey_types::wire;
 
 use super::{

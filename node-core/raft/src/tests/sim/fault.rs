@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_sim::rng::SimRng;
+use covey_simulator::rng::SimRng;
 
 /// Fault of one machine, or between machines.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

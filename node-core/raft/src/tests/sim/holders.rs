@@ -6,14 +6,14 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_sim::{
-    linear::{History, LockOp, LockRet, OpResult, Operation},
-    rng::SimRng,
-};
-use covey_state::{
+use covey_cluster_logic::{
     cluster_state::ApplyError,
     coordination::{CoordinationCommand, CoordinationError, CoordinationResponse, Lease},
     request_key::IdempotencyKey,
+};
+use covey_simulator::{
+    linear::{History, LockOp, LockRet, OpResult, Operation},
+    rng::SimRng,
 };
 use covey_types::{
     Name,
@@ -278,7 +278,7 @@ impl Caller {
 /// A call that is not answered yet.
 struct Pending {
     operation: Operation,
-    handle: covey_sim::linear::CallHandle,
+    handle: covey_simulator::linear::CallHandle,
     result: Option<OpResult>,
     /// Set while an earlier attempt may still be applied.
     may_still_apply: bool,

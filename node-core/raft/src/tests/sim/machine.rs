@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
-use covey_sim::{linear::History, rng::SimRng};
-use covey_state::coordination::CoordinationCommand;
+use covey_cluster_logic::coordination::CoordinationCommand;
+use covey_simulator::{linear::History, rng::SimRng};
 use covey_types::{Name, wire};
 use openraft::{Config, SnapshotPolicy};
 use tokio::{

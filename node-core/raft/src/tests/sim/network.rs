@@ -7,7 +7,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use covey_sim::rng::SimRng;
+use covey_simulator::rng::SimRng;
 use covey_types::NodeId;
 use openraft::raft::AppendEntriesResponse;
 

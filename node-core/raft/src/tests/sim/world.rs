@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, hash::Hasher as _, time::Duration};
 
-use covey_sim::{linear::History, rng::SimRng};
+use covey_simulator::{linear::History, rng::SimRng};
 use covey_types::{ClusterId, NodeId, certificate::Role};
 
 use super::{

@@ -7,13 +7,13 @@
 use std::{collections::BTreeMap, time::Instant};
 
 use covey_cluster::worker;
-use covey_core::Command;
-use covey_node::NodeHandle;
-use covey_raft::Freshness;
-use covey_state::{
+use covey_cluster_logic::{
     balancer::{NewTask, Pay, StrategyKind, TaskPhase, TaskView},
     economics::ledger,
 };
+use covey_node::NodeHandle;
+use covey_node_logic::Command;
+use covey_raft::Freshness;
 use covey_types::{Credits, NodeId, account::Account};
 
 use super::{RUNS, refused_error, task_for_queue};

@@ -3,8 +3,8 @@
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use covey_core::Command;
 use covey_node::{NodeHandle, rpc::RpcCall};
+use covey_node_logic::Command;
 use covey_types::{
     Name, NodeId,
     agent::{AgentSpec, Builtin, Runtime},

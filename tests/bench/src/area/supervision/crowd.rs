@@ -9,8 +9,8 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_core::{Command, node::AgentView};
 use covey_node::NodeHandle;
+use covey_node_logic::{Command, node::AgentView};
 use covey_types::{
     Name, NodeId,
     agent::{AgentPhase, AgentSpec, Builtin, Runtime},

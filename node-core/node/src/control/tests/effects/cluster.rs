@@ -1,6 +1,6 @@
 //! Commands for names, events, metrics, nodes and members.
 
-use covey_core::node::NodeState;
+use covey_node_logic::node::NodeState;
 use serde_json::{Value, json};
 
 use super::Person;

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use covey_host::AgentIdentity;
-use covey_state::economics::auction::commitment;
+use covey_cluster_logic::economics::auction::commitment;
+use covey_runner::AgentIdentity;
 use covey_types::{Credits, account::Account};
 use futures::future::join;
 use serde_json::{Value, json};

@@ -67,7 +67,7 @@ async fn leftovers(person: &Person<'_>, scratch: &std::path::Path) {
     let [work, folder] = ["work", "recovered"].map(|name| scratch.join(name));
     fs::create_dir(&work).unwrap();
     fs::write(work.join("sorted"), "a b").unwrap();
-    let origin = covey_host::LeftoverOrigin::Job(17);
+    let origin = covey_runner::LeftoverOrigin::Job(17);
     person.control.node.parts.host.leftovers().set_aside(&work, &origin).unwrap();
 
     let id = person.run("leftover.list", json!({ "job": 17 })).await[0]["id"].clone();

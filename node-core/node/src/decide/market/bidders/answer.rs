@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use covey_host::{AgentIdentity, Host, LocalCall};
-use covey_state::economics::auction::{AuctionOffer, AuctionView};
+use covey_cluster_logic::economics::auction::{AuctionOffer, AuctionView};
+use covey_runner::{AgentIdentity, Host, LocalCall};
 use covey_types::{Credits, account::Account, ids::unhex};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use tokio::time::Instant;

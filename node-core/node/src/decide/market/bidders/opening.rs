@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use covey_host::{AgentIdentity, Host};
-use covey_state::economics::{
+use covey_cluster_logic::economics::{
     Economics, Party,
     auction::{AuctionCommand, AuctionOffer, AuctionPhase},
 };
+use covey_runner::{AgentIdentity, Host};
 use covey_types::{NodeId, account::Account, ids::unhex};
 use futures::future::join_all;
 use tokio::time::sleep;
@@ -103,7 +103,7 @@ async fn reveal(
 mod tests {
     use std::collections::BTreeMap;
 
-    use covey_state::economics::{
+    use covey_cluster_logic::economics::{
         EconomicsCommand, ProposalOrigin,
         auction::{AuctionQualification, AuctionTerms},
         ledger::LedgerCommand,

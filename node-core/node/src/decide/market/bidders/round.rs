@@ -2,13 +2,13 @@
 
 use std::{collections::BTreeMap, future::pending, time::Duration};
 
-use covey_host::{AgentIdentity, Host};
-use covey_state::economics::{
+use covey_cluster_logic::economics::{
     EconomicsResponse, Party,
     auction::{
         self, AuctionCommand, AuctionError, AuctionOffer, AuctionPhase, AuctionView, OfferTaken,
     },
 };
+use covey_runner::{AgentIdentity, Host};
 use covey_types::{Credits, Name, account::Account, ids::unhex};
 use futures::future::join_all;
 use tokio::{sync::watch, time::sleep};

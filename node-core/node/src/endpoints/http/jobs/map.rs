@@ -4,8 +4,8 @@
 use std::time::Duration;
 
 use axum::extract::ws::Message;
+use covey_cluster_logic::balancer::{JobClass, NewTask, Tasks};
 use covey_os::task::Task;
-use covey_state::balancer::{JobClass, NewTask, Tasks};
 use covey_types::{certificate::Role, job::JobSpec};
 use tokio::{sync::mpsc, time::timeout};
 

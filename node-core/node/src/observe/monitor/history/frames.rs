@@ -12,7 +12,7 @@ use std::{
     path::Path,
 };
 
-use covey_core::monitor::MetricRecord;
+use covey_node_logic::monitor::MetricRecord;
 use covey_types::wire;
 
 const MAGIC: &[u8; 8] = b"covey-m4";

@@ -2,7 +2,9 @@
 
 use std::{collections::BTreeMap, fs, path::Path};
 
-use covey_core::monitor::{Metric, MetricKind, MetricRecord, MetricSource, Point, SourceSummary};
+use covey_node_logic::monitor::{
+    Metric, MetricKind, MetricRecord, MetricSource, Point, SourceSummary,
+};
 use covey_types::{alert::MetricSubject, wire};
 use tempfile::TempDir;
 

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use covey_core::monitor::{Histogram, Metric};
-use covey_host::AgentMeasure;
+use covey_node_logic::monitor::{Histogram, Metric};
+use covey_runner::AgentMeasure;
 use covey_types::{Epoch, NodeId, alert::Subject};
 
 use crate::{

@@ -2,7 +2,7 @@
 
 use std::{fs, path::Path};
 
-use covey_core::monitor::{Metric, MetricRecord, MetricSource, Sample};
+use covey_node_logic::monitor::{Metric, MetricRecord, MetricSource, Sample};
 use covey_types::NodeId;
 
 use crate::observe::monitor::{

@@ -2,8 +2,8 @@
 
 use std::{io, path::Path};
 
-use covey_core::{Command, Node, node::SpecVersionState};
 use covey_import::{FileDiff, StackSources};
+use covey_node_logic::{Command, Node, node::SpecVersionState};
 use covey_types::{
     Name,
     agent::{AgentSpec, ProgramPolicy, ProjectDocument},

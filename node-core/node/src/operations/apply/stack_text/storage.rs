@@ -2,8 +2,8 @@
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use covey_core::{Command, Node};
 use covey_import::{ClusterContents, ImportedAgent, StackSources};
+use covey_node_logic::{Command, Node};
 use covey_os::{clock, entropy};
 use covey_types::{
     Name,

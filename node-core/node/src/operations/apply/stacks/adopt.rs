@@ -2,8 +2,8 @@
 
 use std::io;
 
-use covey_host::{ComposeEngine, OldContainer};
 use covey_import::Adoption;
+use covey_runner::{ComposeEngine, OldContainer};
 use covey_types::agent::{AgentSpec, Mount, Project};
 
 use crate::{
@@ -50,7 +50,7 @@ async fn switch(
     if containers.iter().map(|container| &container.id).ne(&adoption.containers) {
         return Err(io::Error::other("its containers have changed since the plan; try again"));
     }
-    if operation.read(covey_core::Node::agent).await?.is_some() {
+    if operation.read(covey_node_logic::Node::agent).await?.is_some() {
         return Err(io::Error::other("an agent of this name was started meanwhile"));
     }
 

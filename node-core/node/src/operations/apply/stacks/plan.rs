@@ -2,11 +2,11 @@
 
 use std::{env, io, path::PathBuf};
 
-use covey_host::ComposeEngine;
 use covey_import::{
     Adoption, ClusterContents, ComposeOrigin, ImportError, ImportNeed, ImportNotes, ImportOptions,
     ImportPlan, ImportedAgent, WrittenFiles,
 };
+use covey_runner::ComposeEngine;
 use covey_types::agent::{ComposeContainer, Project, Runtime};
 use tokio::task::spawn_blocking;
 

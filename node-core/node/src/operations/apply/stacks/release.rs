@@ -2,9 +2,9 @@
 
 use std::{io, path::Path};
 
-use covey_core::{Command, Node, node::AgentView};
-use covey_host::ComposeEngine;
+use covey_node_logic::{Command, Node, node::AgentView};
 use covey_os::clock;
+use covey_runner::ComposeEngine;
 use covey_types::agent::{AgentPhase, AgentSpec, Project, Runtime};
 
 use super::{

@@ -2,9 +2,9 @@
 
 use std::{collections::BTreeMap, path::PathBuf, sync::Arc};
 
-use covey_core::{Node, node::SpecVersionState, problems::Operation};
-use covey_host::{ComposeEngine, WriterScope};
 use covey_import::{DEFAULT_FILES, FileDiff, StackSources};
+use covey_node_logic::{Node, node::SpecVersionState, problems::Operation};
+use covey_runner::{ComposeEngine, WriterScope};
 use covey_types::{Name, agent::AgentSpec};
 use serde::{Deserialize, Serialize};
 use tokio::fs::File;
@@ -138,7 +138,7 @@ impl ReleasePlan {
             Ok(volumes) => volumes,
             Err(error) => return obstacles.push(error.to_string()),
         };
-        obstacles.extend(covey_host::other_writer(&self.spec, WriterScope::Home).await);
+        obstacles.extend(covey_runner::other_writer(&self.spec, WriterScope::Home).await);
 
         for source in own_volumes(node, &self.spec, project) {
             let volume = project.engine_source(&source);

@@ -5,7 +5,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use covey_content::{ContentError, ContentStore, FileChange};
+use covey_blobs::{ContentError, ContentStore, FileChange};
 use covey_types::{ContentId, agent::OutsideEdits};
 
 /// Maximum number of files and folders to send. Their paths travel in one shared value.

@@ -2,7 +2,7 @@
 
 use std::{fs, sync::Arc, time::Duration};
 
-use covey_state::settings::Values;
+use covey_cluster_logic::settings::Values;
 use covey_types::{Name, NodeId};
 use serde_json::{Value, json};
 

@@ -1,0 +1,102 @@
+//! Content store of a node: folders and files as chunks, each stored once under its hash.
+//!
+//! A file is cut into chunks at places that its bytes determine (`FastCDC`), so that versions of a
+//! file share most chunks. The sorted list of a folder's files is cut into pages in the same manner,
+//! and so is the list of these pages, up to a root (a Merkle tree). Pages are objects like chunks,
+//! and the hash of the root identifies the folder as a whole.
+//!
+//! # Example
+//!
+//! A stored file is restored from its content id.
+//!
+//! ```
+//! use covey_blobs::ContentStore;
+//!
+//! let folder = tempfile::tempdir()?;
+//! let store = ContentStore::open(folder.path().join("store"), 1 << 30)?;
+//! let id = store.put_bytes("greeting.txt", b"hello")?;
+//!
+//! let restored = folder.path().join("restored");
+//! store.restore(id, &restored)?;
+//! assert_eq!(std::fs::read(restored.join("greeting.txt"))?, b"hello");
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
+//! # Invariants
+//!
+//! - **O1 Intact.** The store returns an object only if its bytes match the hash that is its id. A
+//!   damaged object is deleted and counts as missing.
+//! - **O2 Complete.** An object appears under its name once all bytes are written.
+//! - **O3 Kept.** Eviction deletes no object of a tree with an owner, and none that an operation in
+//!   progress has used.
+//! - **O4 Inside.** Restoring a tree writes no file outside of its folder, and follows no link. A
+//!   scan reads no file outside of its folder. Both hold while a program changes the folder.
+//! - **O5 Durable.** A tree gets an owner only after all of its objects are synced.
+//! - **O6 In place.** An update of a place follows no link, not even in the path of the place, and
+//!   enters no other file system. It deletes and overwrites only files of the scan before it.
+//!
+//! Objects without an owner are not synced. A power failure may damage the newest ones, which O1
+//! then detects.
+//!
+//! # Not here
+//!
+//! Transfers between members, and the schedule of verification and repair: `covey_node`.
+
+mod archive;
+mod builder;
+mod database;
+mod disk;
+mod error;
+mod extract;
+mod file;
+#[cfg(any(test, feature = "fuzz"))]
+pub mod fuzz;
+mod graft;
+mod in_place;
+mod index;
+mod install;
+mod links;
+mod listing;
+mod open_entry;
+mod outside_place;
+mod owners;
+mod ownership;
+mod page;
+mod path;
+mod program;
+mod proxy;
+mod record;
+mod record_cache;
+mod restore;
+mod scan;
+mod space;
+mod stamps;
+mod store;
+#[cfg(test)]
+mod tests;
+mod tree;
+mod unsaved;
+mod update;
+mod verify;
+mod version;
+mod walk;
+
+pub use covey_types::content::ObjectId;
+pub use error::ContentError;
+pub use extract::extract_files;
+pub use file::FileChunk;
+pub use in_place::{PlaceUpdate, TreeOrigin};
+pub use install::Installation;
+pub use links::LinkSearch;
+pub use listing::{FileChange, FileInfo, FileKind};
+pub use outside_place::{OutsidePlace, PathKind, PathProbe};
+pub use ownership::FileOwnership;
+pub use program::append_files;
+pub use proxy::FileProxy;
+pub use proxy::outside::OutsideFiles;
+pub use scan::{CopyProgress, FrozenFolder, ScanSource};
+pub use stamps::FolderStamps;
+pub use store::{ContentStore, EvictionGuard};
+pub use tree::{LeftOut, StoredFolder};
+pub use unsaved::{FileSelection, move_files};
+pub use verify::DamagedTree;

@@ -1,0 +1,190 @@
+//! Removal of the oldest events.
+
+use covey_node_logic::outbox::Expiry;
+use covey_types::NodeId;
+
+use super::{
+    columns::{column, node_of},
+    sql::{self, AssertSqlSafe, Connection as _, SqliteConnection},
+};
+
+/// Number of events removed in one commit. Appends wait for that commit, about 20 ms.
+const CHUNK_SIZE: i64 = 2_000;
+/// The slack is 1/32 of the size limit. A removal goes that far below the limit, and leaves up to
+/// that much as free pages in the file.
+///
+/// Without this slack the file would shrink and grow with every page, and each page would be
+/// written twice.
+const SLACK_DIVISOR: u64 = 32;
+
+/// Result of a removal.
+#[derive(Debug, Default)]
+pub(super) struct ExpiredEvents {
+    /// Number of the first remaining event, for each affected node.
+    pub(super) firsts: Vec<(NodeId, u64)>,
+    /// Set if there may be more to remove.
+    pub(super) more: bool,
+}
+
+/// Size of the events in bytes: used pages of the file, without the content of the other tables.
+pub(super) async fn size(connection: &mut SqliteConnection) -> Result<u64, sql::Error> {
+    let size: i64 = sql::query_scalar(
+        "SELECT (p.page_count - f.freelist_count) * s.page_size \
+            - (SELECT coalesce(sum(length(key) + length(stamp) + length(value)), 0) FROM shared) \
+            - (SELECT coalesce(sum(length(body)), 0) FROM snapshot) \
+         FROM pragma_page_count p, pragma_freelist_count f, pragma_page_size s",
+    )
+    .fetch_one(connection)
+    .await?;
+    Ok(u64::try_from(size).unwrap_or(0))
+}
+
+/// Removes a chunk of the events that are too old or, if there are none, that exceed the size
+/// limit. Removal starts at the first event of each node.
+pub(super) async fn expire(
+    connection: &mut SqliteConnection,
+    expiry: Expiry,
+) -> Result<ExpiredEvents, sql::Error> {
+    let mut transaction = connection.begin().await?;
+    let own_limit = own_limits(&mut transaction, expiry.own).await?;
+    let mut removals = find_expired_events(&mut transaction, expiry, own_limit).await?;
+    if removals.is_empty() {
+        removals = find_surplus_events(&mut transaction, expiry, own_limit).await?;
+    }
+    let mut outcome = ExpiredEvents::default();
+    for (origin, node, last) in removals {
+        let deletion = sql::query("DELETE FROM event WHERE origin = ? AND seq <= ?")
+            .bind(origin)
+            .bind(last)
+            .execute(&mut *transaction)
+            .await?;
+        let first = first_after(origin, last, &mut transaction).await?;
+        outcome.more |= deletion.rows_affected() > 0;
+        if let (Ok(node), Ok(first)) = (node_of(&node, "node"), u64::try_from(first)) {
+            outcome.firsts.push((node, first));
+        }
+    }
+    transaction.commit().await?;
+    if outcome.more {
+        release_free_pages(connection, expiry.bytes / SLACK_DIVISOR).await?;
+    }
+    Ok(outcome)
+}
+
+/// Records and returns the new first event of an origin after a removal up to `last`. That is
+/// `last + 1`, unless the events after `last` were lost.
+async fn first_after(
+    origin: i64,
+    last: i64,
+    connection: &mut SqliteConnection,
+) -> Result<i64, sql::Error> {
+    sql::query_scalar(
+        "UPDATE node SET first = coalesce( \
+            (SELECT min(seq) FROM event WHERE origin = ?1 AND seq > ?2), ?2 + 1) \
+         WHERE id = ?1 RETURNING first",
+    )
+    .bind(origin)
+    .bind(last)
+    .fetch_one(connection)
+    .await
+}
+
+/// Returns free pages to the file system, except `spare_bytes` bytes.
+async fn release_free_pages(
+    connection: &mut SqliteConnection,
+    spare_bytes: u64,
+) -> Result<(), sql::Error> {
+    let (free_pages, page_size): (i64, i64) = sql::query_as(
+        "SELECT f.freelist_count, s.page_size FROM pragma_freelist_count f, pragma_page_size s",
+    )
+    .fetch_one(&mut *connection)
+    .await?;
+    let pages = free_pages - column(spare_bytes) / page_size.max(1);
+    if pages > 0 {
+        let vacuum = AssertSqlSafe(format!("PRAGMA incremental_vacuum({pages})"));
+        sql::raw_sql(vacuum).execute(connection).await?;
+    }
+    Ok(())
+}
+
+/// Database id of this node, and the last of its events that may be removed.
+async fn own_limits(
+    connection: &mut SqliteConnection,
+    (node, last): (NodeId, u64),
+) -> Result<(i64, i64), sql::Error> {
+    let id: Option<i64> = sql::query_scalar("SELECT id FROM node WHERE node = ?")
+        .bind(node.0.to_vec())
+        .fetch_optional(connection)
+        .await?;
+    Ok((id.unwrap_or(0), column(last)))
+}
+
+/// Events to remove for one origin: its database id, its node id, and the last sequence number to
+/// remove.
+type Removal = (i64, Vec<u8>, i64);
+
+/// Finds the events that are older than the age limit, up to the first younger one of each node.
+/// This node's events are included only up to `own_last`.
+async fn find_expired_events(
+    connection: &mut SqliteConnection,
+    expiry: Expiry,
+    (own_id, own_last): (i64, i64),
+) -> Result<Vec<Removal>, sql::Error> {
+    let before = column(expiry.before.0);
+    let nodes: Vec<(i64, Vec<u8>, i64)> = sql::query_as(
+        "SELECT n.id, n.node, n.first FROM node n \
+         JOIN event e ON e.origin = n.id AND e.seq = n.first WHERE e.wall < ?",
+    )
+    .bind(before)
+    .fetch_all(&mut *connection)
+    .await?;
+    let mut removals = Vec::new();
+    for (id, node, first) in nodes {
+        let (last, first_young_seq): (i64, Option<i64>) = sql::query_as(
+            "SELECT max(seq), min(seq) FILTER (WHERE wall >= ?) FROM \
+             (SELECT seq, wall FROM event WHERE origin = ? AND seq >= ? ORDER BY seq LIMIT ?)",
+        )
+        .bind(before)
+        .bind(id)
+        .bind(first)
+        .bind(CHUNK_SIZE)
+        .fetch_one(&mut *connection)
+        .await?;
+        let last = first_young_seq.map_or(last, |first_young_seq| first_young_seq - 1);
+        let last = if id == own_id { last.min(own_last) } else { last };
+        if last >= first {
+            removals.push((id, node, last));
+        }
+    }
+    Ok(removals)
+}
+
+/// Finds the oldest events across all nodes, about as many as bring the size below the limit.
+async fn find_surplus_events(
+    connection: &mut SqliteConnection,
+    expiry: Expiry,
+    (own_id, own_last): (i64, i64),
+) -> Result<Vec<Removal>, sql::Error> {
+    let size = size(&mut *connection).await?;
+    if size <= expiry.bytes {
+        return Ok(Vec::new());
+    }
+    let count: i64 = sql::query_scalar("SELECT coalesce(sum(last - first + 1), 0) FROM node")
+        .fetch_one(&mut *connection)
+        .await?;
+    let surplus = u128::from(size - (expiry.bytes - expiry.bytes / SLACK_DIVISOR));
+    // Converts the surplus in bytes to a number of events, by their average size.
+    let removal_count = surplus * u128::try_from(count).unwrap_or(0) / u128::from(size);
+    let removal_count = i64::try_from(removal_count).unwrap_or(CHUNK_SIZE).clamp(1, CHUNK_SIZE);
+    sql::query_as(
+        "SELECT n.id, n.node, max(e.seq) FROM ( \
+             SELECT origin, seq FROM event \
+             WHERE NOT (origin = ? AND seq > ?) ORDER BY wall, counter LIMIT ? \
+         ) e JOIN node n ON n.id = e.origin GROUP BY n.id",
+    )
+    .bind(own_id)
+    .bind(own_last)
+    .bind(removal_count)
+    .fetch_all(connection)
+    .await
+}

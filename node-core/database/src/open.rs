@@ -1,0 +1,351 @@
+//! Opens a store, and offers the operations of an open one.
+
+use std::{path::Path, sync::Arc, time::Duration};
+
+use covey_node_logic::{
+    node::StoredState,
+    outbox::{Expiry, StoreRecord},
+};
+use covey_os::task::Task;
+use covey_types::{Incarnation, NodeId, Ticket, Wall, event::EventRecord};
+use tokio::sync::{mpsc, oneshot, watch};
+
+use super::{
+    columns::StoredAddresses,
+    error::{Damage, EventReadError, StoreError, StoreFault},
+    events::Ids,
+    follow::{self, FollowPage, FollowPosition},
+    integrity,
+    load::{self, load},
+    query::{self, StoreEventPage, StoreEventQuery},
+    recovery_file::RecoveryFileWriter,
+    schema,
+    sql::{
+        self, ConnectOptions as _, SqliteAutoVacuum, SqliteConnectOptions, SqliteJournalMode,
+        SqlitePool, SqlitePoolOptions, SqliteSynchronous,
+    },
+    statistics::{self, EventCheck, StoreEventStatistics},
+    writer::{DatabaseFile, StoreEvent, StoreWriter, WriterJob},
+};
+
+/// Number of jobs that can be queued for the writer before [`Store::append`] has to wait.
+const QUEUE_CAPACITY: usize = 4_096;
+/// Number of reading connections. Few suffice, because users run few queries at a time.
+const MAX_READERS: u32 = 2;
+/// Number of rows that a reader buffers for the caller. With fewer, the two threads would keep
+/// waking each other.
+const ROW_BUFFER_SIZE: usize = 1_024;
+/// Time that a connection waits for a lock.
+const BUSY_TIMEOUT: Duration = Duration::from_secs(5);
+/// Number of 4 KiB pages in the write-ahead log before a checkpoint. A page that a burst writes
+/// many times is then copied into the database only once.
+const CHECKPOINT_PAGES: &str = "4096";
+/// Bytes of the write-ahead log that stay on disk between two checkpoints.
+const MAX_LOG_BYTES: &str = "67108864";
+
+/// Delay of the check for damage, which lets a starting node read its other data first.
+const CHECK_DELAY: Duration = Duration::from_secs(5);
+
+/// End of the stored events.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Edge {
+    /// Before the oldest events.
+    Oldest,
+    /// After the newest events.
+    Newest,
+}
+
+/// Open store; cheap to clone.
+#[derive(Clone, Debug)]
+pub struct Store {
+    jobs: mpsc::Sender<WriterJob>,
+    events: mpsc::Sender<StoreEvent>,
+    readers: SqlitePool,
+    path: Arc<Path>,
+    commits: watch::Receiver<u64>,
+    fault: watch::Receiver<Option<StoreFault>>,
+    /// Search for damage after the start.
+    _check: Arc<Task>,
+}
+
+impl Store {
+    /// Opens or creates the database of node `own_id` at `path`, and reads the data for the start of
+    /// the node. The outcomes of appends are sent to `events`, in order.
+    ///
+    /// # Errors
+    ///
+    /// See [`StoreError`].
+    pub async fn open(
+        path: &Path,
+        own_id: NodeId,
+        events: mpsc::Sender<StoreEvent>,
+    ) -> Result<(Self, StoredState), StoreError> {
+        Self::open_with(path, own_id, events, writer_options(path)).await
+    }
+
+    pub(super) async fn open_with(
+        path: &Path,
+        own_id: NodeId,
+        events: mpsc::Sender<StoreEvent>,
+        options: SqliteConnectOptions,
+    ) -> Result<(Self, StoredState), StoreError> {
+        let sql_error = |source| StoreError::from_sql(path, source);
+        let mut recovery_file = RecoveryFileWriter::find(path, own_id)?;
+        check_existing(path, &recovery_file).await?;
+        let mut connection = options.clone().connect().await.map_err(sql_error)?;
+        schema::migrate(&mut connection, path).await?;
+        integrity::check_all_but_events(&mut connection, path).await?;
+        recovery_file.fill(&mut connection).await.map_err(sql_error)?;
+        let stored_state = load(&mut connection, path).await?;
+        recovery_file.compare(path, &stored_state)?;
+        let ids = Ids::load(&mut connection).await.map_err(sql_error)?;
+        let readers = SqlitePoolOptions::new()
+            .max_connections(MAX_READERS)
+            .min_connections(0)
+            .connect_lazy_with(base_options(path).read_only(true).row_buffer_size(ROW_BUFFER_SIZE));
+        let (jobs, queue) = mpsc::channel(QUEUE_CAPACITY);
+        let (commits, commit_receiver) = watch::channel(0);
+        let (fault_sender, fault) = watch::channel(None);
+        let file = DatabaseFile { connection, options, ids, recovery_file };
+        let writer = StoreWriter::new(file, queue, events.clone(), commits, fault_sender);
+        writer.start().map_err(|error| sql_error(error.into()))?;
+        let check = Task::spawn(check_after_start(readers.clone(), jobs.downgrade()));
+        let store = Self {
+            jobs,
+            events,
+            readers,
+            path: path.into(),
+            commits: commit_receiver,
+            fault,
+            _check: Arc::new(check),
+        };
+        Ok((store, stored_state))
+    }
+
+    /// Starts the next incarnation, and returns its number. The number is on disk by then, and was
+    /// never issued before.
+    ///
+    /// The number is at least `now` in milliseconds, because a disk that was restored from an image
+    /// has forgotten its latest numbers, and members ignore a node that repeats one.
+    ///
+    /// # Errors
+    ///
+    /// See [`StoreError`]; the number may be used up nevertheless.
+    pub async fn next_incarnation(&self, now: Wall) -> Result<Incarnation, StoreError> {
+        let (reply, answer) = oneshot::channel();
+        // If the writer has ended, the failed send drops the reply channel, which ends the wait
+        // below.
+        drop(self.jobs.send(WriterJob::NextIncarnation(now, reply)).await);
+        answer
+            .await
+            .unwrap_or(Err(sql::Error::WorkerCrashed))
+            .map_err(|source| StoreError::from_sql(&self.path, source))
+    }
+
+    /// Queues records for an atomic write after those queued before; a [`StoreEvent`] reports the
+    /// outcome.
+    ///
+    /// Waits while the queue is full, but never for the receiver of the `StoreEvent`s.
+    pub async fn append(&self, ticket: Ticket, records: Vec<StoreRecord>) {
+        if self.jobs.send(WriterJob::Append { ticket, records }).await.is_err() {
+            let reason = "the store's writer ended".to_owned();
+            let _receiver_gone = self.events.try_send(StoreEvent::Failed { ticket, reason });
+        }
+    }
+
+    /// Replaces the address book. Addresses are only hints, so they are written with the next
+    /// commit and not acknowledged.
+    pub async fn save_addresses(&self, addresses: Vec<StoredAddresses>) {
+        let _writer_gone = self.jobs.send(WriterJob::Addresses(addresses)).await;
+    }
+
+    /// Returns events of `origin` from number `from` on, without gaps: at most `limit`, and not
+    /// much more than fits into one message to another node.
+    ///
+    /// # Errors
+    ///
+    /// See [`EventReadError`].
+    pub async fn load_events(
+        &self,
+        origin: NodeId,
+        from: u64,
+        limit: u32,
+    ) -> Result<Vec<Arc<EventRecord>>, EventReadError> {
+        self.report_damage(query::load(&self.readers, origin, from, limit).await)
+    }
+
+    /// Returns a page of the events that match `query`.
+    ///
+    /// # Errors
+    ///
+    /// See [`EventReadError`].
+    pub async fn query_events(
+        &self,
+        query: &StoreEventQuery,
+    ) -> Result<StoreEventPage, EventReadError> {
+        self.report_damage(query::page(&self.readers, query).await)
+    }
+
+    /// Returns at most `limit` events after a position.
+    ///
+    /// # Errors
+    ///
+    /// See [`EventReadError`].
+    pub async fn follow_events(
+        &self,
+        position: &FollowPosition,
+        limit: u32,
+    ) -> Result<FollowPage, EventReadError> {
+        self.report_damage(follow::follow(&self.readers, position, limit).await)
+    }
+
+    /// Returns the position before the oldest or after the newest events.
+    ///
+    /// # Errors
+    ///
+    /// See [`EventReadError`].
+    pub async fn event_position(&self, edge: Edge) -> Result<FollowPosition, EventReadError> {
+        self.report_damage(match edge {
+            Edge::Oldest => follow::start(&self.readers).await,
+            Edge::Newest => follow::end(&self.readers).await,
+        })
+    }
+
+    /// Returns a receiver of the number of commits that contained events, which changes whenever
+    /// new events are stored.
+    #[must_use]
+    pub fn subscribe_events(&self) -> watch::Receiver<u64> {
+        self.commits.clone()
+    }
+
+    /// Reason for rejected writes, if any.
+    #[must_use]
+    pub fn fault(&self) -> Option<StoreFault> {
+        self.fault.borrow().clone()
+    }
+
+    /// Path of the database.
+    #[must_use]
+    pub fn path(&self) -> &Path {
+        &self.path
+    }
+
+    /// Returns the range of stored events of each node, and their size.
+    ///
+    /// # Errors
+    ///
+    /// See [`EventReadError`].
+    pub async fn event_statistics(&self) -> Result<StoreEventStatistics, EventReadError> {
+        self.report_damage(statistics::statistics(&self.readers, &self.path).await)
+    }
+
+    /// Reads all stored events, and reports damage.
+    ///
+    /// # Errors
+    ///
+    /// See [`EventReadError`].
+    pub async fn check_events(&self) -> Result<EventCheck, EventReadError> {
+        statistics::check(&self.readers).await
+    }
+
+    /// Describes the first damage among the stored events, if any.
+    #[cfg(test)]
+    pub(super) async fn fault_in_events(&self) -> Option<String> {
+        integrity::fault_in_events(&self.readers).await
+    }
+
+    /// Queues the removal of old events; a [`StoreEvent`] reports the outcome.
+    pub async fn drop_events(&self, expiry: Expiry) {
+        let _writer_gone = self.jobs.send(WriterJob::Drop(expiry)).await;
+    }
+
+    /// Passes a result on, and reports damage to the writer.
+    fn report_damage<T>(&self, result: Result<T, EventReadError>) -> Result<T, EventReadError> {
+        if let Err(error) = &result
+            && let Some(fault) = error.damage()
+        {
+            self.on_damage(fault);
+        }
+        result
+    }
+
+    pub(super) fn on_damage(&self, fault: String) {
+        // The report may be dropped if the queue is full, because the next reader finds the damage
+        // again.
+        let _full_or_gone = self.jobs.try_send(WriterJob::Damaged(fault));
+    }
+
+    /// Waits until all jobs queued before are on disk or have failed.
+    pub async fn flush(&self) {
+        let (reply, answer) = oneshot::channel();
+        drop(self.jobs.send(WriterJob::Flush(reply)).await);
+        let _writer_gone = answer.await;
+    }
+
+    /// Waits until all jobs queued before are on disk or have failed, and closes every connection.
+    /// Later operations of other handles fail.
+    ///
+    /// The writing connection closes last, so that SQLite merges its log into the database.
+    pub async fn close(self) {
+        self.readers.close().await;
+        let (reply, answer) = oneshot::channel();
+        drop(self.jobs.send(WriterJob::Close(reply)).await);
+        let _writer_gone = answer.await;
+    }
+}
+
+/// Searches all events for damage, once after the start of the node.
+async fn check_after_start(readers: SqlitePool, jobs: mpsc::WeakSender<WriterJob>) {
+    tokio::time::sleep(CHECK_DELAY).await;
+    if let Some(fault) = integrity::fault_in_events(&readers).await
+        && let Some(jobs) = jobs.upgrade()
+    {
+        let _writer_gone = jobs.send(WriterJob::Damaged(fault)).await;
+    }
+}
+
+pub(super) fn base_options(path: &Path) -> SqliteConnectOptions {
+    SqliteConnectOptions::new()
+        .filename(path)
+        .busy_timeout(BUSY_TIMEOUT)
+        .disable_statement_logging()
+}
+
+pub(super) fn writer_options(path: &Path) -> SqliteConnectOptions {
+    // `auto_vacuum` is set only for a new file. Setting it again would write to a file that may be
+    // damaged.
+    let is_new = path.metadata().map_or(true, |file| file.len() == 0);
+    let options = base_options(path).create_if_missing(true);
+    let options = if is_new { options.auto_vacuum(SqliteAutoVacuum::Incremental) } else { options };
+    options
+        .journal_mode(SqliteJournalMode::Wal)
+        .synchronous(SqliteSynchronous::Full)
+        .pragma("wal_autocheckpoint", CHECKPOINT_PAGES)
+        .pragma("journal_size_limit", MAX_LOG_BYTES)
+}
+
+/// Checks a database before any write. A database of another format stays untouched, and one that
+/// lost its content is not silently started empty. Unreadable content is reported later.
+pub(super) async fn check_existing(
+    path: &Path,
+    recovery_file: &RecoveryFileWriter,
+) -> Result<(), StoreError> {
+    if !tokio::fs::try_exists(path).await.unwrap_or(false) {
+        return Ok(());
+    }
+    let sql_error = |source| StoreError::from_sql(path, source);
+    let mut connection = base_options(path).read_only(true).connect().await.map_err(sql_error)?;
+    let format_version = schema::format(&mut connection).await.map_err(sql_error)?;
+    schema::check(path, format_version)?;
+    if format_version == 0 && recovery_file.expects_database() {
+        return Err(StoreError::Damaged { path: path.to_owned(), source: Damage::Gone });
+    }
+    if format_version == schema::FORMAT
+        && let Ok(Ok(Some(incarnation))) = load::incarnation(&mut connection).await
+        && let Ok(Ok(ranges)) = load::extents(&mut connection).await
+        && recovery_file.expects_newer_data(incarnation, &ranges)
+    {
+        return Err(StoreError::Damaged { path: path.to_owned(), source: Damage::Older });
+    }
+    Ok(())
+}

@@ -1,0 +1,248 @@
+//! Quarantine of a damaged database, or of a database of a later version, while no node uses it.
+
+use std::{
+    collections::BTreeMap,
+    fs,
+    io::{self, ErrorKind},
+    path::{Path, PathBuf},
+};
+
+use covey_node_logic::records::{SharedKey, SharedValue};
+use covey_types::{Incarnation, NodeId, Wall};
+
+use super::{
+    error::{Damage, StoreError},
+    load::load,
+    open::{base_options, check_existing},
+    recovery_file::{FoundRecoveryFile, RecoveryFile, RecoveryFileWriter, unsupported_format},
+    schema,
+    sql::{self, SqliteConnection, SqlitePool},
+    statistics,
+};
+
+/// Separates the name of a database from the time of its quarantine.
+const QUARANTINE_INFIX: &str = "-damaged-";
+/// Quarantined databases that are kept for inspection.
+const MAX_QUARANTINED: usize = 2;
+/// Files that SQLite keeps beside a database.
+const COMPANION_SUFFIXES: [&str; 2] = ["-wal", "-shm"];
+
+/// Quarantined database.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct QuarantinedDatabase {
+    /// New path; `None` if there was no file left.
+    pub path: Option<PathBuf>,
+    /// Set if the node will still know its cluster. Otherwise the node starts a new one.
+    pub knows_cluster: bool,
+    /// Set if other members are known, which hold the shared data.
+    pub has_other_members: bool,
+}
+
+/// Error of a quarantine.
+#[derive(Debug, thiserror::Error)]
+pub enum QuarantineDatabaseError {
+    /// The database is not damaged. Nothing changed.
+    #[error("the database is not damaged")]
+    NotDamaged,
+    /// No later version has written the database. Nothing changed.
+    #[error("the database has no later format than this version reads: start the node")]
+    NotLater,
+    /// No member is known that could refill the database. Nothing changed.
+    #[error("no other member is known that has the data: restore a backup of the data folder")]
+    NoMembers,
+    /// See the cause. Nothing changed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// The operating system denied the operation; try again.
+    #[error("the database cannot be moved")]
+    Io(#[from] io::Error),
+}
+
+/// Renames the damaged database of node `own_id` at `path`, so that the next start creates an empty
+/// one.
+///
+/// Deletes the oldest quarantined databases. If the recovery file is lost too, the next incarnation
+/// and event numbers are derived from `now`. They exceed all earlier numbers, because no node
+/// starts every millisecond or records a million events per second.
+///
+/// # Errors
+///
+/// See [`QuarantineDatabaseError`].
+pub async fn quarantine_database(
+    path: &Path,
+    own_id: NodeId,
+    now: Wall,
+) -> Result<QuarantinedDatabase, QuarantineDatabaseError> {
+    match examine(path, own_id).await {
+        Ok(()) => return Err(QuarantineDatabaseError::NotDamaged),
+        Err(StoreError::Damaged { .. }) => {}
+        Err(error) => return Err(error.into()),
+    }
+    let recovery_path = RecoveryFile::path_for(path);
+    let recovery = match RecoveryFile::read(&recovery_path)? {
+        FoundRecoveryFile::Intact(recovery) => *recovery,
+        FoundRecoveryFile::OtherFormat(format_version) => {
+            return Err(unsupported_format(recovery_path, format_version).into());
+        }
+        FoundRecoveryFile::Missing | FoundRecoveryFile::Damaged => RecoveryFile {
+            incarnation: Incarnation(now.0),
+            reserved_seq: now.0.saturating_mul(1_000),
+            ..RecoveryFile::default()
+        },
+    };
+    let knows_cluster = recovery.profile.is_some();
+    let has_other_members = has_other_members(&recovery, own_id);
+    #[cfg(windows)]
+    wait_until_closed(path).await;
+    // The recovery file is marked first, because a missing database is refused without that mark.
+    RecoveryFile { is_quarantined: true, ..recovery }.write(&recovery_path)?;
+    let quarantine_path = with_suffix(path, &format!("{QUARANTINE_INFIX}{:016}", now.0));
+    let was_moved = rename(path, &quarantine_path)?;
+    for companion in COMPANION_SUFFIXES {
+        rename(&with_suffix(path, companion), &with_suffix(&quarantine_path, companion))?;
+    }
+    delete_oldest(path)?;
+    Ok(QuarantinedDatabase {
+        path: was_moved.then_some(quarantine_path),
+        knows_cluster,
+        has_other_members,
+    })
+}
+
+/// Moves the database at `path`, which a later version wrote, and the folder of the Raft stores into
+/// the new folder `target`. The next start creates empty stores, which the members refill.
+///
+/// # Errors
+///
+/// See [`QuarantineDatabaseError`].
+pub async fn quarantine_later_stores(
+    path: &Path,
+    raft_folder: &Path,
+    own_id: NodeId,
+    target: &Path,
+) -> Result<(), QuarantineDatabaseError> {
+    let recovery_file = RecoveryFileWriter::find(path, own_id)?;
+    match check_existing(path, &recovery_file).await {
+        Err(StoreError::Format { found, known, .. }) if found > known => {}
+        Err(error) => return Err(error.into()),
+        Ok(()) => return Err(QuarantineDatabaseError::NotLater),
+    }
+    let recovery_path = RecoveryFile::path_for(path);
+    let FoundRecoveryFile::Intact(recovery) = RecoveryFile::read(&recovery_path)? else {
+        return Err(QuarantineDatabaseError::NoMembers);
+    };
+    if !has_other_members(&recovery, own_id) {
+        return Err(QuarantineDatabaseError::NoMembers);
+    }
+    #[cfg(windows)]
+    wait_until_closed(path).await;
+    let move_away = |from: &Path| rename(from, &target.join(from.file_name().unwrap_or_default()));
+    fs::create_dir(target)?;
+    // The database goes last, so that an interrupted command can be repeated.
+    move_away(raft_folder)?;
+    RecoveryFile { is_quarantined: true, ..*recovery }.write(&recovery_path)?;
+    move_away(path)?;
+    for companion in COMPANION_SUFFIXES {
+        move_away(&with_suffix(path, companion))?;
+    }
+    Ok(())
+}
+
+/// Waits up to five seconds until no handle of a database is open, because Windows moves no open
+/// database. A dropped connection closes its file in the background.
+#[cfg(windows)]
+async fn wait_until_closed(path: &Path) {
+    use std::{os::windows::fs::OpenOptionsExt as _, time::Duration};
+
+    for _ in 0..500 {
+        if !path.exists() || fs::File::options().read(true).share_mode(0).open(path).is_ok() {
+            return;
+        }
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+}
+
+fn has_other_members(recovery: &RecoveryFile, own_id: NodeId) -> bool {
+    let mut writes: Vec<_> = recovery.members.values().collect();
+    writes.sort_by_key(|write| write.stamp);
+    let latest_values: BTreeMap<&SharedKey, &SharedValue> =
+        writes.into_iter().map(|write| (&write.key, &write.value)).collect();
+    latest_values.into_iter().any(|(key, value)| {
+        matches!(key, SharedKey::Member(node) if *node != own_id) && *value != SharedValue::Deleted
+    })
+}
+
+/// Reads the whole database, and fails if any part of it is damaged.
+async fn examine(path: &Path, own_id: NodeId) -> Result<(), StoreError> {
+    let mut recovery_file = RecoveryFileWriter::find(path, own_id)?;
+    if !path.exists() {
+        return Ok(());
+    }
+    check_existing(path, &recovery_file).await?;
+    let sql_error = |source| StoreError::from_sql(path, source);
+    let damaged = |source| Err(StoreError::Damaged { path: path.to_owned(), source });
+    let pool = SqlitePool::connect_lazy_with(base_options(path).read_only(true));
+    let mut connection = pool.acquire().await.map_err(sql_error)?;
+    if let Some(fault) = fault_in_pages(&mut connection).await.map_err(sql_error)? {
+        return damaged(Damage::Page(fault));
+    }
+    if schema::format(&mut connection).await.map_err(sql_error)? < schema::FORMAT {
+        return Ok(());
+    }
+    let stored_state = load(&mut connection, path).await?;
+    recovery_file.compare(path, &stored_state)?;
+    drop(connection);
+    let check = match statistics::check(&pool).await {
+        Ok(check) => check,
+        Err(error) => return damaged(Damage::Page(error.to_string())),
+    };
+    pool.close().await;
+    check.faults.into_iter().next().map_or(Ok(()), |fault| damaged(Damage::Page(fault)))
+}
+
+async fn fault_in_pages(connection: &mut SqliteConnection) -> Result<Option<String>, sql::Error> {
+    let report: Vec<String> = sql::query_scalar("PRAGMA quick_check").fetch_all(connection).await?;
+    Ok(report.into_iter().find(|line| line != "ok"))
+}
+
+fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
+    let mut name = path.as_os_str().to_owned();
+    name.push(suffix);
+    PathBuf::from(name)
+}
+
+/// Renames a file; returns `false` if there was none.
+fn rename(from: &Path, to: &Path) -> io::Result<bool> {
+    match fs::rename(from, to) {
+        Ok(()) => Ok(true),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(false),
+        Err(error) => Err(error),
+    }
+}
+
+fn delete_oldest(path: &Path) -> io::Result<()> {
+    let folder = path.parent().unwrap_or(Path::new("."));
+    let prefix = with_suffix(Path::new(path.file_name().unwrap_or_default()), QUARANTINE_INFIX);
+    let prefix = prefix.to_string_lossy();
+    let mut quarantined_paths = Vec::new();
+    for entry in fs::read_dir(folder)? {
+        let name = entry?.file_name().to_string_lossy().into_owned();
+        let is_companion = COMPANION_SUFFIXES.iter().any(|suffix| name.ends_with(suffix));
+        if name.starts_with(&*prefix) && !is_companion {
+            quarantined_paths.push(folder.join(name));
+        }
+    }
+    quarantined_paths.sort();
+    for old_path in quarantined_paths.iter().rev().skip(MAX_QUARANTINED) {
+        fs::remove_file(old_path)?;
+        for companion in COMPANION_SUFFIXES.map(|suffix| with_suffix(old_path, suffix)) {
+            match fs::remove_file(companion) {
+                Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
+                Ok(()) | Err(_) => {}
+            }
+        }
+    }
+    #[cfg(unix)]
+    fs::File::open(folder)?.sync_all()?;
+    Ok(())
+}

@@ -1,0 +1,445 @@
+//! Writing task: commits queued jobs together, and reports once they are on disk.
+
+use std::{collections::VecDeque, future::pending, io, path::Path, thread, time::Duration};
+
+use covey_node_logic::{
+    event_store::Retention,
+    outbox::{Expiry, StoreRecord},
+};
+use covey_os::volume::{self, VolumeRefusal};
+use covey_types::{Incarnation, NodeId, Ticket, Wall};
+use tokio::{
+    runtime,
+    sync::{mpsc, oneshot, watch},
+    task::spawn_blocking,
+    time::{Instant, sleep_until},
+};
+
+use super::{
+    columns::StoredAddresses,
+    error::{BadRow, StoreFault, is_damage},
+    events::Ids,
+    expire::{self, ExpiredEvents},
+    load,
+    recovery_file::RecoveryFileWriter,
+    rows::{self, RecordBatch},
+    sql::{self, ConnectOptions as _, Connection as _, SqliteConnectOptions, SqliteConnection},
+};
+
+/// Maximum number of records in one commit. Larger commits gain little (measured: 225,000 rows/s at
+/// 1,000). A commit takes only the queued records, and the next one fills during the sync of about
+/// 1 ms.
+const MAX_BATCH_RECORDS: usize = 1_000;
+
+/// Report of the store.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum StoreEvent {
+    /// The records are on disk.
+    Appended { ticket: Ticket },
+    /// The records could not be written. The store keeps and retries them. Once the disk accepts
+    /// writes again, they are reported as [`Appended`](Self::Appended) before any later records.
+    Failed { ticket: Ticket, reason: String },
+    /// The disk accepts writes again, and all failed records were written.
+    Recovered,
+    /// The disk has rejected writes for so long that the waiting records exceed their limit.
+    Overrun,
+    /// Old events were removed, as many as fit into one commit.
+    Dropped {
+        /// Number of the first remaining event, for each affected node.
+        firsts: Vec<(NodeId, u64)>,
+        /// Set if there may be more to remove.
+        more: bool,
+    },
+    /// Events have grown by a fixed part of their size limit since the last removal.
+    Grown,
+}
+
+/// Request to the writer.
+#[derive(Debug)]
+pub(super) enum WriterJob {
+    Append {
+        ticket: Ticket,
+        records: Vec<StoreRecord>,
+    },
+    Addresses(Vec<StoredAddresses>),
+    NextIncarnation(Wall, oneshot::Sender<Result<Incarnation, sql::Error>>),
+    Drop(Expiry),
+    Flush(oneshot::Sender<()>),
+    Close(oneshot::Sender<()>),
+    /// Reports damage that a reader found.
+    Damaged(String),
+}
+
+/// Open database, and its recovery file.
+#[derive(Debug)]
+pub(super) struct DatabaseFile {
+    pub(super) connection: SqliteConnection,
+    /// Options of the connection, to open another one.
+    pub(super) options: SqliteConnectOptions,
+    pub(super) ids: Ids,
+    pub(super) recovery_file: RecoveryFileWriter,
+}
+
+/// Records whose write failed, and that wait for a retry.
+#[derive(Debug)]
+struct UnwrittenRecords {
+    tickets: Vec<Ticket>,
+    batch: RecordBatch,
+    reason: String,
+    retry_at: Instant,
+}
+
+/// State of the writing task.
+#[derive(Debug)]
+pub(super) struct StoreWriter {
+    file: DatabaseFile,
+    jobs: mpsc::Receiver<WriterJob>,
+    events: mpsc::Sender<StoreEvent>,
+    /// Reports that wait for space in `events`. The writer must not block on that channel, because
+    /// the driver may be blocked on `jobs` at the same time.
+    waiting_reports: VecDeque<StoreEvent>,
+    /// Records that wait for the disk.
+    unwritten: Option<UnwrittenRecords>,
+    /// Description of the damage, once the database is found damaged. All later appends fail.
+    damage: Option<String>,
+    /// Reason for rejected writes, for users.
+    fault: watch::Sender<Option<StoreFault>>,
+    /// Size limit of the events in bytes, and their growth since the last removal.
+    growth: (u64, u64),
+    /// Counts the commits with events, for subscribers.
+    commits: watch::Sender<u64>,
+}
+
+impl StoreWriter {
+    /// A removal is triggered when the events have grown by their size limit divided by this
+    /// number.
+    const GROWTH_DIVISOR: u64 = 32;
+
+    /// Interval between two attempts to write to a disk that rejects writes.
+    const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+    /// Maximum number of events that may wait for the disk. They take about 100 MiB of memory.
+    const MAX_UNWRITTEN_EVENTS: usize = 200_000;
+
+    pub(super) fn new(
+        file: DatabaseFile,
+        jobs: mpsc::Receiver<WriterJob>,
+        events: mpsc::Sender<StoreEvent>,
+        commits: watch::Sender<u64>,
+        fault: watch::Sender<Option<StoreFault>>,
+    ) -> Self {
+        let growth = (Retention::default().bytes, 0);
+        let waiting_reports = VecDeque::new();
+        let unwritten = None;
+        let damage = None;
+        Self { file, jobs, events, waiting_reports, unwritten, damage, fault, growth, commits }
+    }
+
+    /// Runs the writer on a separate thread until the store is closed or its last handle is
+    /// dropped, and all queued jobs are on disk.
+    ///
+    /// Encoding rows takes half as long as storing them. On a separate thread, that work does not
+    /// delay the tasks of the node.
+    pub(super) fn start(self) -> io::Result<()> {
+        let runtime = runtime::Builder::new_current_thread().enable_time().build()?;
+        let serve = move || runtime.block_on(self.run());
+        thread::Builder::new().name("store".to_owned()).spawn(serve).map(drop)
+    }
+
+    async fn run(mut self) {
+        let mut close_reply = None;
+        while let Some(job) = self.next_job().await {
+            let mut tickets = Vec::new();
+            let control_job = match self.unwritten.take() {
+                Some(mut unwritten) => {
+                    let control_job = self.collect(job, &mut tickets, &mut unwritten.batch);
+                    self.defer_records(unwritten, tickets);
+                    control_job
+                }
+                None => {
+                    let mut batch = RecordBatch::default();
+                    let control_job = self.collect(job, &mut tickets, &mut batch);
+                    self.commit(tickets, batch).await;
+                    control_job
+                }
+            };
+            match control_job {
+                Some(WriterJob::NextIncarnation(now, reply)) => {
+                    let next = self.next_incarnation(now).await;
+                    let _caller_gone = reply.send(next);
+                }
+                Some(WriterJob::Flush(reply)) => {
+                    let _caller_gone = reply.send(());
+                }
+                Some(WriterJob::Drop(expiry)) => self.drop_events(expiry).await,
+                Some(WriterJob::Close(reply)) => {
+                    close_reply = Some(reply);
+                    break;
+                }
+                Some(WriterJob::Damaged(fault)) => self.on_damage(fault),
+                Some(WriterJob::Append { .. } | WriterJob::Addresses(_)) | None => {}
+            }
+        }
+        self.retry().await;
+        self.update_recovery_file().await;
+        // From here on, the queue is closed for all handles.
+        drop(self.jobs);
+        if let Err(error) = self.file.connection.close().await {
+            tracing::warn!(%error, "store did not close cleanly");
+        }
+        if let Some(reply) = close_reply {
+            let _caller_gone = reply.send(());
+        }
+        for event in self.waiting_reports {
+            if self.events.send(event).await.is_err() {
+                break;
+            }
+        }
+    }
+
+    /// Waits for the next job. Meanwhile retries failed writes, updates the recovery file when due,
+    /// and sends waiting reports.
+    async fn next_job(&mut self) -> Option<WriterJob> {
+        loop {
+            let now = Instant::now();
+            if self.unwritten.as_ref().is_some_and(|unwritten| unwritten.retry_at <= now) {
+                self.retry().await;
+            }
+            if self.file.recovery_file.due().is_some_and(|at| at <= now) {
+                self.update_recovery_file().await;
+            }
+            let retry_at = self.unwritten.as_ref().map(|unwritten| unwritten.retry_at);
+            let timer = async {
+                match [retry_at, self.file.recovery_file.due()].into_iter().flatten().min() {
+                    Some(at) => sleep_until(at).await,
+                    None => pending().await,
+                }
+            };
+            tokio::select! {
+                () = timer => {}
+                permit = self.events.reserve(), if !self.waiting_reports.is_empty() => match permit {
+                    Ok(permit) => {
+                        if let Some(event) = self.waiting_reports.pop_front() {
+                            permit.send(event);
+                        }
+                    }
+                    Err(_receiver_gone) => self.waiting_reports.clear(),
+                },
+                job = self.jobs.recv() => return job,
+            }
+        }
+    }
+
+    /// Adds `first` and the appends queued behind it to `batch`. Returns the first job that cannot
+    /// be batched, if there is one.
+    fn collect(
+        &mut self,
+        first: WriterJob,
+        tickets: &mut Vec<Ticket>,
+        batch: &mut RecordBatch,
+    ) -> Option<WriterJob> {
+        let mut count = 0;
+        let mut next = Some(first);
+        while let Some(job) = next {
+            match job {
+                WriterJob::Append { ticket, records } => {
+                    count += records.len();
+                    tickets.push(ticket);
+                    records.into_iter().for_each(|record| batch.add(record));
+                }
+                WriterJob::Addresses(addresses) => batch.set_addresses(addresses),
+                WriterJob::NextIncarnation(..)
+                | WriterJob::Drop(_)
+                | WriterJob::Flush(_)
+                | WriterJob::Close(_)
+                | WriterJob::Damaged(_) => return Some(job),
+            }
+            next = if count < MAX_BATCH_RECORDS { self.jobs.try_recv().ok() } else { None };
+        }
+        None
+    }
+
+    async fn commit(&mut self, tickets: Vec<Ticket>, batch: RecordBatch) {
+        if !batch.is_empty() {
+            match self.write(&batch).await {
+                Ok(size) => self.on_written(size, &batch),
+                Err(error) => {
+                    let reason = self.publish_failure(&error).await;
+                    let retry_at = Instant::now() + Self::RETRY_INTERVAL;
+                    let unwritten =
+                        UnwrittenRecords { tickets: Vec::new(), batch, reason, retry_at };
+                    self.defer_records(unwritten, tickets);
+                    return;
+                }
+            }
+        }
+        self.waiting_reports
+            .extend(tickets.into_iter().map(|ticket| StoreEvent::Appended { ticket }));
+        self.send_reports();
+    }
+
+    /// Keeps records that cannot be written, and reports the failure of their appends.
+    fn defer_records(&mut self, mut unwritten: UnwrittenRecords, tickets: Vec<Ticket>) {
+        let failures = tickets
+            .iter()
+            .map(|ticket| StoreEvent::Failed { ticket: *ticket, reason: unwritten.reason.clone() });
+        self.waiting_reports.extend(failures);
+        if unwritten.batch.event_count() > Self::MAX_UNWRITTEN_EVENTS {
+            self.waiting_reports.push_back(StoreEvent::Overrun);
+        }
+        unwritten.tickets.extend(tickets);
+        self.unwritten = Some(unwritten);
+        self.send_reports();
+    }
+
+    /// Retries the waiting records on a new connection: after a failure of the disk, the state of
+    /// the old connection is undefined.
+    async fn retry(&mut self) {
+        let Some(mut unwritten) = self.unwritten.take() else { return };
+        match self.reopen_and_write(&unwritten.batch).await {
+            Ok(size) => {
+                tracing::info!("the store accepts writes again");
+                self.on_written(size, &unwritten.batch);
+                let tickets = unwritten.tickets.into_iter();
+                self.waiting_reports.extend(tickets.map(|ticket| StoreEvent::Appended { ticket }));
+                self.waiting_reports.push_back(StoreEvent::Recovered);
+                self.fault.send_replace(None);
+                self.send_reports();
+            }
+            Err(error) => {
+                unwritten.reason = self.publish_failure(&error).await;
+                unwritten.retry_at = Instant::now() + Self::RETRY_INTERVAL;
+                self.unwritten = Some(unwritten);
+            }
+        }
+    }
+
+    /// Writes `batch` on a new connection, and returns the approximate size of its events in bytes.
+    async fn reopen_and_write(&mut self, batch: &RecordBatch) -> Result<u64, sql::Error> {
+        self.ensure_undamaged()?;
+        self.probe().await.map_err(|refusal| sql::Error::Io(io::Error::other(refusal)))?;
+        let mut connection = self.file.options.connect().await?;
+        self.file.ids = Ids::load(&mut connection).await?;
+        self.file.connection = connection;
+        self.write(batch).await
+    }
+
+    fn ensure_undamaged(&self) -> Result<(), sql::Error> {
+        match &self.damage {
+            Some(fault) => Err(sql::Error::Protocol(fault.clone())),
+            None => Ok(()),
+        }
+    }
+
+    /// Stops all writes to a damaged database.
+    fn on_damage(&mut self, fault: String) {
+        if self.damage.is_none() {
+            tracing::error!(fault, "the database is damaged");
+            self.fault.send_replace(Some(StoreFault::Damaged { reason: fault.clone() }));
+            self.damage = Some(fault);
+        }
+    }
+
+    /// Updates the recovery file. After a failure, the next event triggers the update again.
+    async fn update_recovery_file(&mut self) {
+        if let Err(error) = self.file.recovery_file.record_last_event().await {
+            tracing::debug!(%error, "cannot record the event count of the database");
+        }
+    }
+
+    /// Tests whether the volume of the database accepts writes.
+    async fn probe(&self) -> Result<(), VolumeRefusal> {
+        let folder = self.file.options.get_filename().parent().unwrap_or(Path::new(".")).to_owned();
+        let result = spawn_blocking(move || volume::probe(&folder)).await;
+        result.unwrap_or_else(|error| Err(VolumeRefusal::Fails { reason: error.to_string() }))
+    }
+
+    /// Determines why a write failed, publishes the reason as the fault of the store, and returns
+    /// it. Logs only the first failure of a series.
+    async fn publish_failure(&mut self, error: &sql::Error) -> String {
+        if is_damage(error) {
+            self.on_damage(error.to_string());
+        }
+        if let Some(fault) = &self.damage {
+            return format!("the database is damaged: {fault}");
+        }
+        let generic_refusal = || VolumeRefusal::Fails { reason: error.to_string() };
+        let refusal = self.probe().await.err().unwrap_or_else(generic_refusal);
+        let reason = refusal.to_string();
+        let previous_fault = self.fault.send_replace(Some(StoreFault::Refused(refusal)));
+        if previous_fault.is_none() {
+            tracing::error!(%error, reason, "store rejects writes");
+        }
+        reason
+    }
+
+    fn on_written(&mut self, size: u64, batch: &RecordBatch) {
+        self.add_growth(size);
+        if batch.has_events() {
+            self.commits.send_modify(|commits| *commits += 1);
+        }
+    }
+
+    /// Sends the waiting reports, as far as there is space.
+    fn send_reports(&mut self) {
+        while let Some(event) = self.waiting_reports.pop_front() {
+            if let Err(error) = self.events.try_send(event) {
+                self.waiting_reports.push_front(error.into_inner());
+                break;
+            }
+        }
+    }
+
+    async fn write(&mut self, batch: &RecordBatch) -> Result<u64, sql::Error> {
+        self.ensure_undamaged()?;
+        let DatabaseFile { connection, ids, recovery_file, .. } = &mut self.file;
+        recovery_file.prepare(batch).await.map_err(sql::Error::Io)?;
+        let mut transaction = connection.begin().await?;
+        let size = batch.write(ids, &mut transaction).await?;
+        transaction.commit().await?;
+        recovery_file.on_written(batch);
+        Ok(size)
+    }
+
+    /// Adds `size` bytes to the growth, and reports `Grown` when the growth first exceeds its
+    /// threshold.
+    fn add_growth(&mut self, size: u64) {
+        let (size_limit, previous_growth) = self.growth;
+        let threshold = size_limit / Self::GROWTH_DIVISOR;
+        self.growth.1 = previous_growth.saturating_add(size);
+        if previous_growth <= threshold && self.growth.1 > threshold {
+            self.waiting_reports.push_back(StoreEvent::Grown);
+        }
+    }
+
+    /// Removes old events. A failure is only logged, and does not stop writes.
+    async fn drop_events(&mut self, expiry: Expiry) {
+        self.growth = (expiry.bytes, 0);
+        let result = match &self.unwritten {
+            None if self.damage.is_none() => {
+                expire::expire(&mut self.file.connection, expiry).await
+            }
+            Some(_) | None => Ok(ExpiredEvents::default()),
+        };
+        let ExpiredEvents { firsts, more } = result.unwrap_or_else(|error| {
+            tracing::warn!(%error, "old events cannot be dropped");
+            ExpiredEvents::default()
+        });
+        self.waiting_reports.push_back(StoreEvent::Dropped { firsts, more });
+        self.send_reports();
+    }
+
+    async fn next_incarnation(&mut self, now: Wall) -> Result<Incarnation, sql::Error> {
+        self.ensure_undamaged()?;
+        let mut transaction = self.file.connection.begin().await?;
+        let last = load::incarnation(&mut transaction).await?;
+        let last =
+            last.map_err(|BadRow(table)| sql::Error::Protocol(format!("a bad row of {table}")))?;
+        let last = last.unwrap_or_default();
+        let next = Incarnation(last.0.saturating_add(1).max(now.0));
+        let value = next.0.to_be_bytes().to_vec();
+        rows::write_single(rows::INCARNATION, value, &mut transaction).await?;
+        transaction.commit().await?;
+        self.file.recovery_file.record_incarnation(next).await.map_err(sql::Error::Io)?;
+        Ok(next)
+    }
+}

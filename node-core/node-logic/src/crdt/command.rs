@@ -1,0 +1,69 @@
+//! Commands for CRDT counters and variables, executed by this node alone.
+
+use covey_cluster_logic::coordination::CoordinationError;
+use covey_types::ids::Name;
+
+use crate::records::MergeTerms;
+
+/// Command that requires no consensus.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum CrdtCommand {
+    /// Adds to a CRDT counter; a new counter starts at zero.
+    Count {
+        counter: Name,
+        /// Amount to add; may be negative.
+        by: i64,
+    },
+    /// Changes a variable.
+    Variable { variable: Name, reach: CrdtScope, command: VariableCommand },
+}
+
+/// Replication scope of a variable without consensus.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CrdtScope {
+    /// Stored on this node only.
+    Local,
+    /// Replicated to all nodes by gossip.
+    Global,
+}
+
+/// Change of a variable.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum VariableCommand {
+    /// Creates the variable, which must not exist as far as this node knows.
+    Register {
+        value: String,
+        /// Terms of the variable; a local variable ignores the strategy.
+        merge: MergeTerms,
+    },
+    /// Writes the variable, or creates it with terms that permit everything.
+    Write {
+        value: String,
+        /// Version that the variable must have on this node; 0 requires that it does not exist.
+        expected: Option<u64>,
+    },
+    /// Removes the variable.
+    Erase {
+        /// Version on this node required for the removal.
+        expected: Option<u64>,
+    },
+}
+
+impl VariableCommand {
+    /// Returns an error unless `version` is the version that the command expects. Version 0 stands
+    /// for a variable that does not exist.
+    pub(super) fn check_version(
+        &self,
+        variable: &Name,
+        version: u64,
+    ) -> Result<(), CoordinationError> {
+        let expected = match self {
+            Self::Register { .. } => Some(0),
+            Self::Write { expected, .. } | Self::Erase { expected } => *expected,
+        };
+        if expected.is_none_or(|expected| expected == version) {
+            return Ok(());
+        }
+        Err(CoordinationError::VersionConflict { variable: variable.clone(), version })
+    }
+}

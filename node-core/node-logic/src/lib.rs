@@ -1,0 +1,51 @@
+//! Sans-I/O core of a Covey node: no async, no I/O, no clock, no source of randomness.
+//!
+//! [`Node`] is a Covey instance. The shell passes every [`Input`] with the current time, drains the
+//! resulting [`Effect`]s and calls again at [`Node::poll_timeout`]. State depends on inputs alone,
+//! so a whole cluster runs in one thread on simulated time, and a seed replays any run exactly.
+//!
+//! # Example
+//!
+//! A node with an empty disk founds a cluster, and asks its shell to store that.
+//!
+//! ```
+//! use covey_node_logic::{Effect, Node, Restore};
+//! use covey_types::{Instant, Now, Wall};
+//! use ed25519_dalek::SigningKey;
+//!
+//! let restore = Restore {
+//!     key: SigningKey::from_bytes(&[7; 32]),
+//!     seed: [3; 32],
+//!     default_name: "studio".to_owned(),
+//!     stored: Default::default(),
+//!     retention: Default::default(),
+//!     machine: Default::default(),
+//!     pairing: Default::default(),
+//! };
+//! let now = Now { at: Instant(0), wall: Wall(1_750_000_000_000) };
+//! let mut node = Node::new(now, restore);
+//!
+//! let effects: Vec<Effect> = std::iter::from_fn(|| node.poll_effect()).collect();
+//! assert!(effects.iter().any(|effect| matches!(effect, Effect::Append { .. })));
+//! ```
+
+pub mod crdt;
+pub mod data;
+pub mod event_store;
+pub mod gossip;
+pub mod membership;
+pub mod message;
+pub mod migration;
+pub mod monitor;
+pub mod node;
+pub mod outbox;
+pub mod pairing;
+pub mod problems;
+pub mod records;
+pub mod registry;
+pub mod routes;
+pub mod secrets;
+pub mod supervision;
+
+pub use node::{Command, Input, Node, Restore};
+pub use outbox::{CommandError, CommandOutcome, Effect};

@@ -1,0 +1,401 @@
+//! Changes of the cluster: members discovered, admitted and removed.
+
+use std::{collections::BTreeSet, sync::Arc};
+
+use covey_cluster_logic::balancer::NodeLoad;
+use covey_types::{
+    agent::ProgramPolicy,
+    certificate::{Certificate, Role},
+    event::EventKind,
+    hlc::Stamp,
+    ids::{NodeId, Ticket},
+    node_summary::{NodeSummary, RequestView},
+    time::Now,
+    wire::OpenEnum as _,
+};
+
+use super::{bidder, joining::OwnAgents};
+use crate::{
+    gossip::{mix, words},
+    message::{GossipDelta, Referral, ShardDelta},
+    node::{Command, Node},
+    outbox::{CommandError, Effect, InternalEvent, StoreRecord},
+    pairing::{LocalIdentity, PairingOutput},
+    records::{NodeRecord, NodeRecordKey, PeerState, SharedKey, SharedValue},
+    supervision::summary_of,
+};
+
+impl Node {
+    /// Number of members that record the arrival or departure of a member. One of them is likely to
+    /// survive the fault that hit the member. In a small cluster, all members record it.
+    const WITNESS_COUNT: usize = 8;
+
+    /// Derives the roster again after a possible change, and updates all services.
+    pub(super) fn on_roster(&mut self, now: Now) {
+        self.renew_certificate(now);
+        let old_roster = self.roster.clone();
+        self.roster = self.roster.next(&self.profile.certificate, self.gossip.shared(), now.wall);
+        self.on_limits(now, &old_roster);
+        self.membership.on_roster(now, &self.roster, &mut self.out);
+        let members = self.roster.members();
+        for node in old_roster.members().difference(&members) {
+            self.record_departure(now, *node);
+            self.gossip.forget(*node, &mut self.out);
+            self.reported_addresses.remove(node);
+            self.direct_requests.remove(node);
+        }
+        self.events.on_members(|node| members.contains(&node));
+        let allowed: BTreeSet<NodeId> =
+            members.iter().copied().filter(|node| *node != self.me).collect();
+        if allowed != self.allowed {
+            self.allowed.clone_from(&allowed);
+            self.out.effect(Effect::Allow(allowed));
+        }
+        self.distribute_certificates(now);
+        self.update_pairing(now);
+        if !old_roster.iter().eq(self.roster.iter()) {
+            self.out.internal_event(InternalEvent::MembersChanged);
+        }
+    }
+
+    /// Passes certificates issued by other admins to the nodes that requested to join here.
+    fn distribute_certificates(&mut self, now: Now) {
+        for RequestView { node, .. } in self.pairing.requests() {
+            if self.roster.role(node).is_some()
+                && let Some(SharedValue::Member(certificate)) =
+                    self.gossip.shared().get(&SharedKey::Member(node))
+            {
+                self.pairing.store_remote_certificate(now, node, Certificate::clone(certificate));
+            }
+        }
+    }
+
+    /// Returns the join requests received by other admins; empty if this node is not an admin.
+    pub(super) fn remote_join_requests(&self) -> Vec<RequestView> {
+        let is_admin = |node| self.roster.role(node) == Some(Role::Admin);
+        let hosts = self.roster.iter().map(|(node, _)| node).filter(|node| *node != self.me);
+        let hosts = hosts.filter(|node| is_admin(*node) && self.membership.is_present(*node));
+        let requests =
+            hosts.filter_map(|host| Some((host, &summary_of(&self.gossip, host)?.requests)));
+        let requests = requests.flat_map(|(host, requests)| {
+            let direct_requests = self.direct_requests.get(&host).map_or(&[][..], Vec::as_slice);
+            let requests = requests.iter().filter(move |request| direct_requests.contains(request));
+            requests.map(move |request| RequestView { host: Some(host), ..request.clone() })
+        });
+        let is_pending = |request: &RequestView| self.roster.role(request.node).is_none();
+        if is_admin(self.me) { requests.filter(is_pending).collect() } else { Vec::new() }
+    }
+
+    /// Adopts a certificate that an admin issued to this node, if it is newer, or if the present
+    /// one has become void.
+    fn renew_certificate(&mut self, now: Now) {
+        let shared_certificate = self.gossip.shared().get(&SharedKey::Member(self.me));
+        let Some(SharedValue::Member(shared_certificate)) = shared_certificate else { return };
+        let own_certificate = &self.profile.certificate;
+        let is_newer = shared_certificate.issued() > own_certificate.issued();
+        let is_for_this_node = |(node, _): (NodeId, Role)| node == self.me;
+        let is_valid =
+            |certificate: &Certificate| self.roster.revoked().role(certificate).is_some();
+        if (is_newer || !is_valid(own_certificate) && is_valid(shared_certificate))
+            && shared_certificate
+                .verify(own_certificate.cluster, now.wall)
+                .is_ok_and(is_for_this_node)
+        {
+            self.profile.certificate = Certificate::clone(shared_certificate);
+            self.out.record(StoreRecord::Profile(self.profile.clone()));
+        }
+    }
+
+    /// Returns `true` if this node should record the event `kind`. Every member observes arrivals
+    /// and departures, but only a few witnesses record them.
+    ///
+    /// The witnesses of a node are the members with the lowest rendezvous hash of both ids (Thaler
+    /// and Ravishankar, 1998), without members that are gone. If each of a thousand members
+    /// recorded the loss of one, the cluster would store a million copies.
+    pub(super) fn is_witness_of(&self, kind: &EventKind) -> bool {
+        #[expect(
+            clippy::wildcard_enum_match_arm,
+            reason = "every other kind of event concerns this node itself"
+        )]
+        let node = match kind {
+            EventKind::MemberUp { node }
+            | EventKind::MemberSuspected { node }
+            | EventKind::MemberDown { node, .. }
+            | EventKind::MemberLeft { node } => *node,
+            _ => return true,
+        };
+        let rank = |witness: NodeId| (rendezvous(node, witness), witness);
+        let own_rank = rank(self.me);
+        let is_gone =
+            |node| matches!(self.membership.state(node), PeerState::Down | PeerState::Left);
+        let ranks_before_this_node =
+            |witness: &NodeId| *witness != node && rank(*witness) < own_rank && !is_gone(*witness);
+        let members = self.roster.iter().map(|(member, _)| member);
+        members.filter(ranks_before_this_node).take(Self::WITNESS_COUNT).count()
+            < Self::WITNESS_COUNT
+    }
+
+    /// Passes the current identity and roster of this node to pairing.
+    pub(super) fn update_pairing(&mut self, now: Now) {
+        let identity = LocalIdentity {
+            name: self.profile.name.clone(),
+            cluster_name: self.cluster_name(),
+            founded: self.profile.founded,
+            version: self.machine.version.clone(),
+            os: self.machine.os.clone(),
+            certificate: self.profile.certificate.clone(),
+            key: self.key.clone(),
+            addresses: self.addresses.clone(),
+            members: self.roster.members(),
+            revoked: self.roster.revoked().clone(),
+        };
+        self.pairing.set_identity(now, identity);
+        self.update_invites(now);
+    }
+
+    /// Publishes the summary of this node, and updates its name and LAN addresses in the shared
+    /// values.
+    pub(super) fn publish_summary(&mut self) {
+        let cpus = self.machine.cpus;
+        let memory_mib = self.machine.memory_mib;
+        let mut labels = self.profile.labels.clone();
+        if self.machine.gpu || !self.sensors.gpus.is_empty() {
+            labels.entry("gpu".to_owned()).or_insert_with(|| "yes".to_owned());
+        }
+        let summary = NodeSummary {
+            name: self.profile.name.clone(),
+            version: self.machine.version.clone(),
+            os: self.machine.os.clone(),
+            arch: self.machine.arch.clone(),
+            cpus: self.machine.cpus,
+            memory_mib: self.machine.memory_mib,
+            labels,
+            programs: self.profile.programs.unwrap_or(ProgramPolicy::Cluster),
+            weight: self.machine.weight,
+            max_agents: self.machine.max_agents,
+            addresses: self.addresses.clone(),
+            lobby: self.lobby.clone(),
+            started: self.started,
+            load: self.load,
+            disk: self.disk,
+            ask: bidder::ask(
+                self.machine.ask,
+                NodeLoad::from_machine_load(self.load, cpus, memory_mib),
+            ),
+            requests: self.published_requests.clone(),
+            portable: self.is_portable(),
+            away_since: self.profile.whereabouts.away_since,
+            networks: self.networks.clone(),
+            sensors: self.sensors.clone(),
+            can_confine: self.machine.can_confine,
+        };
+        let name = (SharedKey::NodeName(self.me), SharedValue::NodeName(summary.name.clone()));
+        // Until the first report, the addresses of the last run remain.
+        let addresses = (!self.lan_addresses.is_empty()).then(|| {
+            let addresses = SharedValue::LanAddresses(self.lan_addresses.clone());
+            (SharedKey::LanAddresses(self.me), addresses)
+        });
+        for (key, value) in [name].into_iter().chain(addresses) {
+            if self.gossip.shared().get(&key) != Some(&value) {
+                self.out.write_shared(key, value);
+            }
+        }
+        if summary.portable != self.local_view().is_portable(self.me) {
+            let mark = if summary.portable { SharedValue::Portable } else { SharedValue::Deleted };
+            self.out.write_shared(SharedKey::Portable(self.me), mark);
+        }
+        let value = NodeRecord::Summary(Arc::new(summary));
+        self.out.publish_record(NodeRecordKey::Summary, Some(value));
+    }
+
+    /// Returns some other admins that are up, with their lobby addresses, for nodes that request to
+    /// join here.
+    pub(super) fn other_admins(&self) -> Vec<Referral> {
+        let is_up = |node| node != self.me && self.membership.state(node) == PeerState::Alive;
+        let admins = self.roster.iter().filter(|(node, role)| *role == Role::Admin && is_up(*node));
+        let referral = |(node, _)| Referral::new(node, &summary_of(&self.gossip, node)?.lobby);
+        admins.filter_map(referral).take(Referral::MAX).collect()
+    }
+
+    /// Returns the known addresses of a member.
+    pub(super) fn addresses_of(&self, node: NodeId) -> Vec<String> {
+        let published_addresses =
+            summary_of(&self.gossip, node).map(|summary| summary.addresses.as_slice());
+        let lobby_addresses = self.reported_addresses.get(&node).map(Vec::as_slice);
+        let addresses: BTreeSet<&String> =
+            published_addresses.into_iter().chain(lobby_addresses).flatten().collect();
+        addresses.into_iter().cloned().collect()
+    }
+
+    /// Applies changes that `from` pushed or sent.
+    pub(super) fn on_delta(&mut self, now: Now, from: NodeId, delta: GossipDelta) {
+        if let GossipDelta::Shared(writes) = delta {
+            return self.on_writes(now, writes);
+        }
+        if let GossipDelta::Shard(delta) = &delta
+            && delta.origin == from
+        {
+            self.record_direct_requests(now, delta);
+        }
+        let roster = &self.roster;
+        let is_member = |node: NodeId| roster.role(node).is_some();
+        self.gossip.on_delta(now, from, delta, &is_member, &mut self.out);
+    }
+
+    /// Records the join requests in a change that its origin sent itself.
+    fn record_direct_requests(&mut self, now: Now, delta: &ShardDelta) {
+        for record in delta.changes.iter().filter_map(|(_, _, record)| record.as_ref()) {
+            if let NodeRecord::Summary(summary) = record.known()
+                && !summary.requests.is_empty()
+                && self.roster.role(delta.origin) == Some(Role::Admin)
+            {
+                // Earlier requests stay, because changes may arrive out of order.
+                let requests = self.direct_requests.entry(delta.origin).or_default();
+                requests
+                    .retain(|known| known.expires > now.wall && !summary.requests.contains(known));
+                requests.extend_from_slice(&summary.requests);
+            }
+        }
+    }
+
+    /// Updates the roster at once if the shared values have changed the set of members.
+    fn refresh_members(&mut self, now: Now) {
+        let next_roster =
+            self.roster.next(&self.profile.certificate, self.gossip.shared(), now.wall);
+        if next_roster.members() != self.roster.members() {
+            self.on_roster(now);
+        }
+    }
+
+    /// Forwards a command to pairing, which replies.
+    pub(super) fn pair(
+        &mut self,
+        now: Now,
+        ticket: Ticket,
+        command: Command,
+    ) -> Result<(), CommandError> {
+        #[expect(clippy::wildcard_enum_match_arm, reason = "only pairing commands are routed here")]
+        match command {
+            Command::Ask { peer } => self.pairing.request_to_join(now, ticket, peer),
+            Command::Withdraw => self.pairing.withdraw(now, ticket),
+            Command::Confirm => self.pairing.confirm(now, ticket),
+            Command::Accept { node, role } => {
+                let remote_requests = self.remote_join_requests();
+                match remote_requests.iter().find(|request| request.node == node) {
+                    Some(request)
+                        if self
+                            .pairing
+                            .requests()
+                            .iter()
+                            .all(|local_request| local_request.node != node) =>
+                    {
+                        self.pairing.admit_forwarded(now, ticket, request, role);
+                    }
+                    Some(_) | None => self.pairing.accept(now, ticket, node, role),
+                }
+            }
+            Command::Refuse { node } => self.pairing.refuse(now, ticket, node),
+            Command::Invite { role, ttl, reusable } => {
+                if ttl.is_zero() || ttl > self.settings.max_invite_age {
+                    let value = format!("{} s", ttl.as_secs());
+                    return Err(CommandError::Invalid { field: "ttl", value });
+                }
+                self.pairing.invite(now, ticket, role, ttl, reusable);
+            }
+            Command::Uninvite { id } => self.pairing.uninvite(now, ticket, &id),
+            Command::UseInvite { host, key } => self.pairing.use_invite(now, ticket, host, key),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    pub(super) fn take_pairing_outputs(&mut self, now: Now) {
+        while let Some(output) = self.pairing.take_output() {
+            match output {
+                PairingOutput::Request { ticket, to, request } => {
+                    self.out.effect(Effect::LobbyRequest { ticket, to, request });
+                }
+                PairingOutput::Located { node, addresses } => {
+                    self.out.effect(Effect::LobbyLocated { node, addresses });
+                }
+                PairingOutput::Answer { ticket, answer } => {
+                    self.out.effect(Effect::LobbyAnswer { ticket, answer });
+                }
+                PairingOutput::SetHello(hello) => self.out.effect(Effect::SetHello(hello)),
+                PairingOutput::Joined {
+                    certificate,
+                    host,
+                    host_id,
+                    cluster_name,
+                    founded,
+                    addresses,
+                } => {
+                    self.join_cluster(
+                        now,
+                        certificate,
+                        cluster_name,
+                        founded,
+                        OwnAgents::Transferred,
+                    );
+                    self.reset_homes();
+                    self.add_member(now, host_id, &host, addresses);
+                }
+                PairingOutput::Admitted { node, name, certificate } => {
+                    // The current network becomes a home only if the joiner contacted this node. A
+                    // request that another admin received may have come from another network.
+                    if self
+                        .remote_join_requests()
+                        .iter()
+                        .all(|remote_request| remote_request.node != node)
+                    {
+                        self.add_homes();
+                    }
+                    let role = certificate.role().unwrap_or(Role::Observer);
+                    self.limit_readmitted(now, node, role);
+                    let value = SharedValue::Member(Arc::new(certificate));
+                    self.gossip.share(now, SharedKey::Member(node), value, &mut self.out);
+                    let kind = EventKind::MemberAdmitted { node, name, role };
+                    self.out.event_by(self.me, kind);
+                }
+                PairingOutput::MemberMet { node, certificate, addresses } => {
+                    self.add_member(now, node, &certificate, addresses);
+                }
+                PairingOutput::ShareInvite { id, invite } => self.share_invite(now, id, invite),
+                PairingOutput::Event(kind) => {
+                    self.out.internal_event(InternalEvent::Event(None, kind));
+                }
+                PairingOutput::Reply { ticket, result } => self.replies.push((ticket, result)),
+            }
+        }
+        let requests = self.pairing.requests();
+        if requests != self.published_requests {
+            self.published_requests = requests;
+            self.publish_summary();
+        }
+    }
+
+    /// Stores the certificate of an authenticated member, and dials the member unless it dials
+    /// first.
+    fn add_member(
+        &mut self,
+        now: Now,
+        node: NodeId,
+        certificate: &Certificate,
+        addresses: Vec<String>,
+    ) {
+        let key = SharedKey::Member(node);
+        if self.gossip.shared().stamp(&key).is_none()
+            && let Some(certificate) = self.roster.revoked().valid_part(certificate)
+        {
+            let value = SharedValue::Member(Arc::new(certificate));
+            self.gossip.adopt(now, key, Stamp::oldest(self.me), value, &mut self.out);
+            self.refresh_members(now);
+        }
+        self.reported_addresses.insert(node, addresses);
+        self.membership.on_discovered(now, node);
+    }
+}
+
+fn rendezvous(node: NodeId, witness: NodeId) -> u64 {
+    mix(words(&node.0).chain(words(&witness.0)))
+}

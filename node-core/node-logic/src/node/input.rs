@@ -1,0 +1,193 @@
+//! Inputs of a node.
+
+use std::{collections::BTreeSet, net::IpAddr, sync::Arc};
+
+use covey_cluster_logic::{
+    cluster_state::{LeaseUpdate, NameCommandError, Voters},
+    name_leases::{self, NameLease},
+    settings::Values,
+};
+use covey_types::{
+    ContentId,
+    agent::{AgentExit, AgentState, DataReport, ProjectHealth, UnmetRequirements},
+    event::EventRecord,
+    ids::{Epoch, Name, NodeId, Ticket},
+    lease::LockKey,
+    network::NetworkId,
+    node_summary::{DiskState, LanAddress, MachineLoad, SensorReadings},
+    uplink::Uplink,
+};
+
+use crate::{
+    message::{DiscoveredNode, LobbyAnswer, LobbyFailure, LobbyRequest, Message, Publication},
+    node::Command,
+    outbox::DialFailure,
+    problems::{DeliveryOutcome, ProblemView},
+    records::{Breach, ImageFinding},
+};
+
+/// Input of a node; handled one at a time, with its time.
+#[derive(Clone, Debug)]
+pub enum Input {
+    /// Command of a member's user; answered by [`Effect::Reply`](crate::Effect::Reply).
+    Command {
+        ticket: Ticket,
+        /// Node whose user gave the command.
+        actor: NodeId,
+        command: Command,
+    },
+    /// Current settings of this node.
+    Settings(Box<Values>),
+    /// Changes applied from the Raft log, as events in order.
+    Committed(Vec<Arc<EventRecord>>),
+    /// Message of a member to this node.
+    Message { from: NodeId, message: Message },
+    /// Gossip publication of a member.
+    Published {
+        /// Publisher; the transport verified the signature.
+        from: NodeId,
+        publication: Publication,
+    },
+    /// First fabric connection to a member; further connections are not reported.
+    Connected { peer: NodeId },
+    /// A newer connection carries the messages to a member from now on: the path may have been
+    /// interrupted until a moment ago.
+    Renewed { peer: NodeId },
+    /// Loss of the last fabric connection to a member.
+    Disconnected { peer: NodeId },
+    /// Failure of a dial attempt requested by [`Effect::Dial`](crate::Effect::Dial).
+    DialFailed { peer: NodeId, failure: DialFailure },
+    /// Node discovered in the lobby; repeated at every discovery.
+    Found(DiscoveredNode),
+    /// Request in the lobby; answered by [`Effect::LobbyAnswer`](crate::Effect::LobbyAnswer),
+    /// within the same step.
+    LobbyAsked {
+        /// Sender; the transport verified the key.
+        from: NodeId,
+        /// Address of the sender. A stranger can create any number of keys, but few addresses.
+        source: IpAddr,
+        ticket: Ticket,
+        request: LobbyRequest,
+    },
+    /// Result of a request made by [`Effect::LobbyRequest`](crate::Effect::LobbyRequest).
+    LobbyAnswered { ticket: Ticket, result: Result<LobbyAnswer, LobbyFailure> },
+    /// Records are durable.
+    Appended {
+        /// Ticket of the [`Effect::Append`](crate::Effect::Append).
+        ticket: Ticket,
+    },
+    /// Records could not be written; the node refuses changes until
+    /// [`StoreRecovered`](Self::StoreRecovered). If the records are written after all,
+    /// [`Appended`](Self::Appended) follows.
+    AppendFailed {
+        /// Ticket of the [`Effect::Append`](crate::Effect::Append).
+        ticket: Ticket,
+        reason: String,
+    },
+    /// The store accepts records again, and has written all that had failed.
+    StoreRecovered,
+    /// Stored events requested by [`Effect::LoadEvents`](crate::Effect::LoadEvents).
+    EventsLoaded {
+        ticket: Ticket,
+        /// Events in order, without gaps.
+        events: Vec<Arc<EventRecord>>,
+    },
+    /// Events dropped as requested by [`Effect::DropEvents`](crate::Effect::DropEvents), or a first
+    /// batch of them.
+    EventsDropped {
+        /// First remaining sequence number of every affected origin.
+        firsts: Vec<(NodeId, u64)>,
+        /// `true` if further events remain to be dropped.
+        more: bool,
+    },
+    /// The stored events grew by a considerable part of their limit since the last check.
+    EventsGrown,
+    /// The host started an agent, which accepts messages.
+    AgentStarted { name: Name, epoch: Epoch },
+    /// An agent with state hand-off started and waits for
+    /// [`Effect::RestoreAgent`](crate::Effect::RestoreAgent).
+    AgentWarm { name: Name, epoch: Epoch },
+    /// A suspension requested by [`Effect::SuspendAgent`](crate::Effect::SuspendAgent) is complete:
+    /// no call is pending, and the state was exported or the export failed. The agent stays
+    /// suspended in both cases.
+    AgentSuspended { name: Name, epoch: Epoch, result: Result<AgentState, String> },
+    /// A running agent exported its state, some [`Handoff::checkpoint_ms`] after the previous
+    /// request.
+    ///
+    /// [`Handoff::checkpoint_ms`]: covey_types::agent::Handoff::checkpoint_ms
+    AgentSnapshot { name: Name, epoch: Epoch, state: AgentState },
+    /// The data of an agent on this node changed, or was checked.
+    Data { name: Name, report: DataReport },
+    /// An agent instance ended, on request or not; reported once per start.
+    AgentExited { name: Name, epoch: Epoch, exit: AgentExit },
+    /// Update of the lease of an exclusive agent or of this node's names; repeated at every
+    /// renewal.
+    Lease {
+        lock: LockKey,
+        /// Claim that requested the lease.
+        claim: Epoch,
+        lease_update: LeaseUpdate,
+    },
+    /// Changes of name ownership, applied from the Raft log.
+    NamesHeld {
+        /// Log index of the latest applied entry.
+        index: u64,
+        /// `true` if `names` contains all owned names, `false` if only changed names.
+        whole: bool,
+        /// Names with their holders; `None` for a released name.
+        names: Vec<(Name, Option<NameLease>)>,
+    },
+    /// Response to [`Effect::ProposeNameLease`](crate::Effect::ProposeNameLease).
+    NameLeaseResponse {
+        ticket: Ticket,
+        result: Result<name_leases::NameLeaseResponse, NameCommandError>,
+    },
+    /// Number of reachable voters of the Raft group.
+    Voters(Voters),
+    /// The operating system announced the imminent sleep of the machine.
+    Suspending,
+    /// Result of [`Effect::ProbeUplink`](crate::Effect::ProbeUplink).
+    Uplink(Uplink),
+    /// The operating system reported the end of a sleep, or that it was cancelled.
+    Resumed,
+    /// Current local networks of this machine, without those whose router is not known yet; repeated
+    /// at every sample.
+    Networks(Vec<NetworkId>),
+    /// Load sample of this machine.
+    Sampled(MachineLoad),
+    /// Sensor readings of this machine, which are published with the next load sample.
+    Sensors(SensorReadings),
+    /// Exceeded thresholds of this machine and its agents; reported after every sample, even if
+    /// empty.
+    Measured(Vec<Breach>),
+    /// An attempt to deliver a notification has ended.
+    Notified(Box<DeliveryOutcome>),
+    /// All problems that the shell detects and the state machine cannot see; reported on change.
+    Problems(Vec<ProblemView>),
+    /// All trees of the content store that the disk has damaged; reported once a second.
+    DamagedContent(Vec<ContentId>),
+    /// State of the disk; reported on change.
+    Disk(DiskState),
+    /// Listening addresses of the fabric; repeated on change.
+    Listening {
+        /// Multiaddresses.
+        addresses: Vec<String>,
+    },
+    /// Listening addresses of the lobby; repeated on change.
+    LobbyListening {
+        /// Multiaddresses.
+        addresses: Vec<String>,
+    },
+    /// LAN addresses of this machine, at least one; repeated on change.
+    LanAddresses(Vec<LanAddress>),
+    /// Those of [`Node::requirements`](crate::Node::requirements) that this machine does not meet;
+    /// reported on change.
+    Unmet(UnmetRequirements),
+    /// Finding about those of [`Node::watched_images`](crate::Node::watched_images) that belong to
+    /// the specification `name`.
+    Images { name: Name, finding: ImageFinding },
+    /// Health of the services of a project on this node; reported with every sample.
+    ProjectHealth { name: Name, epoch: Epoch, health: ProjectHealth },
+    /// Services of a project on this node that a person has stopped; reported with every sample.
+    StoppedServices { name: Name, epoch: Epoch, services: BTreeSet<String> },
+}

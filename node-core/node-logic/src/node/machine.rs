@@ -1,0 +1,481 @@
+//! State machine of a node: inputs in, services in their order, effects out.
+
+mod start;
+mod step;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    time::Duration,
+};
+
+use covey_cluster_logic::settings::Values;
+use covey_types::{
+    agent::{AgentState, ExitReason},
+    certificate::{Certificate, Role},
+    event::EventBudget,
+    ids::{ClusterId, Epoch, Incarnation, Name, NodeId, Ticket},
+    network::NetworkId,
+    node_summary::{DiskState, LanAddress, MachineLoad, RequestView, SensorReadings},
+    time::{Instant, Now, Wall},
+};
+use ed25519_dalek::SigningKey;
+
+use super::default_names;
+use crate::{
+    crdt::CrdtState,
+    data::DataService,
+    event_store::EventStore,
+    gossip::{GossipState, signature::WriteVerifier},
+    membership::{Membership, Roster},
+    message::{GossipDelta, Message, Publication, SyncMessage},
+    migration::Migration,
+    node::{
+        Command, Input, Machine,
+        graceful_leave::GracefulLeave,
+        hand_over::PendingHandOver,
+        joining::{ImportedAgents, OwnAgents},
+    },
+    outbox::{CommandError, CommandOutcome, Effect, HostReport, Outbox},
+    pairing::Pairing,
+    problems::{Deliveries, ProblemView, ProblemWatch},
+    records::{Breach, Profile, Whereabouts},
+    registry::Registry,
+    secrets::Secrets,
+    supervision::{Supervision, summary_of},
+};
+
+/// Interval between two load publications in the whole cluster.
+///
+/// Each node multiplies it by the number of members. At fifty publications per second, each of a
+/// hundred members publishes every two seconds, which is as often as loads are sampled.
+const LOAD_INTERVAL: Duration = Duration::from_millis(20);
+
+/// Borrows the tables of a node, and leaves its remaining fields free.
+macro_rules! local_view {
+    ($node:expr) => {
+        crate::supervision::LocalView {
+            now: $node.now,
+            gossip: &$node.gossip,
+            roster: &$node.roster,
+            membership: &$node.membership,
+        }
+    };
+}
+pub(super) use local_view;
+
+/// Borrows the inputs of migration decisions, and leaves the remaining fields of the node free.
+macro_rules! migration_context {
+    ($node:expr) => {
+        crate::migration::MigrationContext {
+            view: local_view!($node),
+            supervision: &$node.supervision,
+        }
+    };
+}
+use migration_context;
+
+/// Result of the command with the given ticket.
+type Reply = (Ticket, Result<CommandOutcome, CommandError>);
+
+/// Covey node.
+pub struct Node {
+    pub(super) me: NodeId,
+    pub(super) key: SigningKey,
+    pub(super) incarnation: Incarnation,
+    pub(super) machine: Machine,
+    pub(super) profile: Profile,
+    pub(super) settings: Values,
+    pub(super) started: Wall,
+    pub(super) load: MachineLoad,
+    /// Latest sensor readings, which may be newer than the published ones.
+    pub(super) sensors: SensorReadings,
+    pub(super) disk: DiskState,
+    /// Earliest time of the next published load.
+    load_due: Instant,
+    /// Listening addresses of the fabric.
+    pub(super) addresses: Vec<String>,
+    /// Listening addresses of the lobby.
+    pub(super) lobby: Vec<String>,
+    /// LAN addresses; empty before the first report.
+    pub(super) lan_addresses: Vec<LanAddress>,
+    /// Current local networks; empty before the first report, and from a sleep until the next
+    /// report.
+    pub(super) networks: Vec<NetworkId>,
+    pub(super) gossip: GossipState,
+    pub(super) verifier: WriteVerifier,
+    pub(super) roster: Roster,
+    pub(super) membership: Membership,
+    pub(super) pairing: Pairing,
+    pub(super) registry: Registry,
+    pub(super) supervision: Supervision,
+    pub(super) data: DataService,
+    pub(super) migration: Migration,
+    pub(super) crdt: CrdtState,
+    /// Values of this node and its agents that are beyond their thresholds.
+    pub(super) breaches: Vec<Breach>,
+    pub(super) deliveries: Deliveries,
+    /// Problems that the shell detects and reports to this state machine.
+    pub(super) shell_problems: Vec<ProblemView>,
+    pub(super) problem_watch: ProblemWatch,
+    secrets: Secrets,
+    pub(super) events: EventStore,
+    pub(super) out: Outbox,
+    pub(super) now: Now,
+    /// Peers admitted to the fabric.
+    pub(super) allowed: BTreeSet<NodeId>,
+    /// Addresses that members reported in the lobby.
+    pub(super) reported_addresses: BTreeMap<NodeId, Vec<String>>,
+    /// Rate limit of frequent events.
+    pub(super) event_budget: EventBudget,
+    /// Agents transferred from the previous cluster.
+    pub(super) imported: ImportedAgents,
+    /// Error of the store while it accepts no writes.
+    pub(super) read_only: Option<String>,
+    pub(super) replies: Vec<Reply>,
+    /// Replies held back until their records are durable.
+    unsynced: BTreeMap<Ticket, Vec<Reply>>,
+    /// Command that requested the graceful leave.
+    pub(super) leaving: Option<Ticket>,
+    pub(super) graceful_leave: Option<GracefulLeave>,
+    pub(super) hand_over: Option<PendingHandOver>,
+    /// Join requests last published to the other admins.
+    pub(super) published_requests: Vec<RequestView>,
+    /// Join requests that each admin reported itself. Forwarded node records are not signed,
+    /// so a member could put its own key beside the code of a request.
+    pub(super) direct_requests: BTreeMap<NodeId, Vec<RequestView>>,
+    /// Commands that requested to leave the cluster, and the time of the departure.
+    pub(super) departure: Option<(Vec<Ticket>, Instant, OwnAgents)>,
+    /// Claims deferred until this node has synchronized after a resume, with their actors.
+    pub(super) deferred_commands: Vec<(Ticket, NodeId, Command)>,
+}
+
+impl Node {
+    /// Maximum number of internal events per step. A command with 100,000 names causes about four
+    /// per name.
+    const MAX_EVENTS_PER_STEP: u32 = 1 << 22;
+    /// Minimum change of the load that is published, as CPU percent and memory in MiB.
+    const MIN_LOAD_CHANGE: (u32, u32) = (10, 64);
+
+    /// Returns the id of this node.
+    #[must_use]
+    pub fn id(&self) -> NodeId {
+        self.me
+    }
+
+    /// Returns the cluster of this node.
+    #[must_use]
+    pub fn cluster(&self) -> ClusterId {
+        self.roster.cluster()
+    }
+
+    /// Returns the incarnation of this node.
+    #[must_use]
+    pub fn incarnation(&self) -> Incarnation {
+        self.incarnation
+    }
+
+    /// Returns the role of a member.
+    #[must_use]
+    pub fn role_of(&self, node: NodeId) -> Option<Role> {
+        self.roster.role(node)
+    }
+
+    /// Handles an input.
+    #[expect(clippy::too_many_lines, reason = "one arm for each input")]
+    pub fn handle(&mut self, now: Now, input: Input) {
+        self.now = now;
+        self.membership.begin_step(now, &mut self.out);
+        self.registry.check_lease(now, &self.gossip, &mut self.out);
+        match input {
+            Input::Command { ticket, actor, command } => {
+                self.on_command(now, ticket, actor, command);
+            }
+            Input::Settings(values) => self.on_settings(now, *values),
+            Input::Committed(events) => self.events.on_log_events(now, events, &mut self.out),
+            Input::Message { from, message } => self.on_message(now, from, message),
+            Input::Published { from, publication } => self.on_published(now, from, publication),
+            Input::Connected { peer } => self.on_connected(now, peer),
+            Input::Renewed { peer } => self.membership.on_reconnected(now, peer, &mut self.out),
+            Input::Disconnected { peer } => self.on_disconnected(now, peer),
+            Input::DialFailed { peer, failure } => {
+                self.membership.on_dial_failed(now, peer, failure, &mut self.out);
+            }
+            Input::Found(discovered_node) => self.pairing.on_found(now, discovered_node),
+            Input::LobbyAsked { from, source, ticket, request } => {
+                let admins = self.other_admins();
+                self.pairing.on_lobby_request(now, from, source, ticket, request, admins);
+            }
+            Input::LobbyAnswered { ticket, result } => {
+                self.pairing.on_answered(now, ticket, result);
+            }
+            Input::Appended { ticket } => self.on_appended(now, ticket),
+            Input::AppendFailed { ticket, reason } => self.on_append_failed(ticket, reason),
+            Input::StoreRecovered => self.read_only = None,
+            Input::EventsLoaded { ticket, events } => {
+                self.events.on_loaded(ticket, events, &mut self.out);
+            }
+            Input::EventsDropped { firsts, more } => self.events.on_dropped(now, &firsts, more),
+            Input::EventsGrown => self.events.on_store_growth(now),
+            Input::AgentStarted { name, epoch } => {
+                self.supervision.on_host(now, &name, epoch, HostReport::Started, &mut self.out);
+                // An instance that needs no state is ready for its hand-off once it has started.
+                self.migration.on_ready(now, &name, epoch, &mut self.out);
+            }
+            Input::AgentWarm { name, epoch } => {
+                self.migration.on_ready(now, &name, epoch, &mut self.out);
+            }
+            Input::AgentSuspended { name, epoch, result } => {
+                self.migration.on_suspended(now, &name, epoch, result, &mut self.out);
+            }
+            Input::AgentSnapshot { name, epoch, state } => {
+                self.on_snapshot(&name, epoch, state);
+            }
+            Input::Data { name, report } => self.data.on_report(now, &name, report, &mut self.out),
+            Input::AgentExited { name, epoch, exit } => {
+                let reason = exit.reason.clone();
+                let report = HostReport::Exited(exit);
+                self.supervision.on_host(now, &name, epoch, report, &mut self.out);
+                if let ExitReason::CannotRun { error } = reason {
+                    self.on_failed_start(&name, &error);
+                }
+            }
+            Input::Lease { lock, claim, lease_update } => {
+                self.on_lease_update(now, &lock, claim, lease_update);
+            }
+            Input::NamesHeld { index, whole, names } => self.on_grants(now, index, whole, names),
+            Input::NameLeaseResponse { ticket, result } => {
+                self.on_name_response(now, ticket, result);
+            }
+            Input::Voters(voters) => self.on_voters(now, voters),
+            Input::Uplink(uplink) => self.on_uplink(now, uplink),
+            Input::Suspending => self.on_suspending(now),
+            Input::Resumed => {
+                self.membership.on_resumed(now, &mut self.out);
+                self.end_sleep();
+            }
+            Input::Networks(networks) => self.on_networks(networks),
+            Input::Sampled(load) => self.on_sample(load),
+            Input::Sensors(sensors) => self.sensors = sensors,
+            Input::Measured(breaches) => self.on_measured(now, breaches),
+            Input::Notified(outcome) => self.on_notified(*outcome),
+            Input::Problems(problems) => self.shell_problems = problems,
+            Input::DamagedContent(damaged) => self.data.on_damage(&damaged),
+            Input::Disk(disk) => self.on_disk(disk),
+            Input::Unmet(unmet) => self.on_unmet(unmet),
+            Input::Images { name, finding } => self.on_images(name, finding),
+            Input::ProjectHealth { name, epoch, health } => {
+                self.supervision.on_project_health(now, &name, epoch, health, &mut self.out);
+            }
+            Input::StoppedServices { name, epoch, services } => {
+                let (gossip, out) = (&self.gossip, &mut self.out);
+                self.supervision.on_stopped_services(&name, epoch, services, gossip, out);
+            }
+            Input::Listening { addresses } => {
+                self.addresses = addresses;
+                self.update_pairing(now);
+                self.publish_summary();
+            }
+            Input::LobbyListening { addresses } => {
+                self.lobby = addresses;
+                self.publish_summary();
+            }
+            Input::LanAddresses(addresses) => {
+                self.lan_addresses = addresses;
+                self.publish_summary();
+            }
+        }
+        self.finish(now);
+    }
+
+    /// Stores a state that an agent exported, unless a restart was requested for that instance.
+    fn on_snapshot(&mut self, name: &Name, epoch: Epoch, state: AgentState) {
+        if !self.supervision.is_restart_requested(name, epoch) {
+            let view = local_view!(self);
+            self.migration.on_snapshot(name, epoch, state, view, &mut self.out);
+        }
+    }
+
+    fn on_connected(&mut self, now: Now, peer: NodeId) {
+        if self.roster.role(peer).is_some() {
+            self.membership.on_connected(now, peer, &mut self.out);
+            self.events.on_connected(peer);
+            self.gossip.on_connected(now, peer, self.events.ranges(), &mut self.out);
+        }
+    }
+
+    /// Runs the timers that are due.
+    pub fn handle_timeout(&mut self, now: Now) {
+        self.now = now;
+        self.membership.begin_step(now, &mut self.out);
+        self.registry.check_lease(now, &self.gossip, &mut self.out);
+        self.membership.on_timeout(now, &mut self.out);
+        // The connection to a computer that lost power stays open for minutes. A sync session with
+        // it would block those with all other members until its timeout.
+        let mut peers = self.membership.connected();
+        peers.retain(|peer| self.membership.is_present(*peer));
+        self.gossip.on_timeout(now, &peers, self.events.ranges(), &mut self.out);
+        self.events.on_timeout(now, &mut self.out);
+        self.pairing.on_timeout(now);
+        self.record_omitted(now);
+        self.registry.on_timeout(now, &mut self.out);
+        self.process_events(now);
+        let view = local_view!(self);
+        self.supervision.on_timeout(now, view, &mut self.out);
+        self.data.on_timeout(now);
+        let context = migration_context!(self);
+        self.migration.on_timeout(now, context, &mut self.out);
+        self.finish_leave_if_synced(now);
+        self.expire_hand_over(now);
+        self.leave_cluster_if_due(now);
+        self.finish(now);
+    }
+
+    /// Returns the next effect.
+    pub fn poll_effect(&mut self) -> Option<Effect> {
+        let mut effect = self.out.poll_effect()?;
+        if let Effect::Dial { peer, addresses } = &mut effect {
+            *addresses = self.addresses_of(*peer);
+        }
+        self.sign_writes(&mut effect);
+        Some(effect)
+    }
+
+    /// Returns the due time of [`Self::handle_timeout`].
+    #[must_use]
+    pub fn poll_timeout(&self) -> Option<Instant> {
+        let deadlines = [
+            self.membership.next_timeout(),
+            self.gossip.next_timeout(),
+            self.supervision.next_timeout(self.now),
+            self.migration.next_timeout(self.local_view()),
+        ];
+        let graceful_leave = self.graceful_leave.as_ref().map(GracefulLeave::until);
+        let deadlines =
+            deadlines.into_iter().chain(self.registry.next_timeout()).chain(graceful_leave);
+        let deadlines = deadlines.chain(self.data.next_timeout());
+        let deadlines = deadlines
+            .chain(self.omitted_timeout())
+            .chain(self.departure.as_ref().map(|(_, at, _)| *at));
+        let deadlines = deadlines.chain(self.hand_over.map(|pending| pending.until));
+        deadlines.chain(self.events.next_timeout()).chain(self.pairing.next_timeout()).min()
+    }
+
+    fn on_disconnected(&mut self, now: Now, peer: NodeId) {
+        self.membership.on_disconnected(now, peer, &mut self.out);
+        self.gossip.on_disconnected(now, peer, self.events.ranges(), &mut self.out);
+    }
+
+    fn on_message(&mut self, now: Now, from: NodeId, message: Message) {
+        if self.roster.role(from).is_none() {
+            return;
+        }
+        match message {
+            Message::Detector(detector_message) => {
+                if let Some((node, incarnation)) = detector_message.incarnation(from) {
+                    self.gossip.fence_incarnation(node, incarnation, &mut self.out);
+                }
+                self.membership.on_detect(now, from, detector_message, &mut self.out);
+            }
+            Message::Migration(message) => {
+                let context = migration_context!(self);
+                self.migration.on_move(now, from, message, context, &mut self.out);
+            }
+            Message::Repair(SyncMessage::Changes(delta)) => self.on_delta(now, from, delta),
+            Message::Events(sync) => self.events.on_event_sync(now, from, &sync, &mut self.out),
+            Message::Repair(SyncMessage::Events(batch)) => {
+                self.events.on_chunk(now, from, batch, &mut self.out);
+            }
+            Message::Repair(SyncMessage::WantEvents { origin, from: first }) => {
+                self.events.on_event_request(from, origin, first, &mut self.out);
+            }
+            Message::Repair(repair) => {
+                if let SyncMessage::Compare { digest, .. } | SyncMessage::Lack(digest) = &repair {
+                    self.events.on_digest(now, from, digest, &mut self.out);
+                }
+                let ranges = self.events.ranges();
+                self.gossip.on_sync_message(now, from, repair, ranges, &mut self.out);
+            }
+        }
+    }
+
+    fn on_published(&mut self, now: Now, from: NodeId, publication: Publication) {
+        if self.roster.role(from).is_none() {
+            return;
+        }
+        // Gossip authenticates the author, who publishes only its own records and events.
+        match publication {
+            Publication::Delta(GossipDelta::Shard(delta)) if delta.origin != from => {}
+            Publication::Events(events) if events.iter().any(|event| event.origin != from) => {}
+            Publication::Delta(delta) => self.on_delta(now, from, delta),
+            Publication::Events(events) => self.events.on_events(now, from, events, &mut self.out),
+            Publication::EventNews(last) => self.events.on_head(now, from, last, &mut self.out),
+        }
+    }
+
+    /// Publishes a load sample if the load or the sensor readings differ enough from the published
+    /// ones, and a publication is due. Also checks that the name of this node is unique.
+    fn on_sample(&mut self, load: MachineLoad) {
+        self.resolve_name_conflict();
+        let published = summary_of(&self.gossip, self.me);
+        let (percent, mib) = Self::MIN_LOAD_CHANGE;
+        let is_similar = load.cpu_percent.abs_diff(self.load.cpu_percent) < percent
+            && load.used_mib.abs_diff(self.load.used_mib) < mib
+            && load.messages_per_s == self.load.messages_per_s
+            && published.is_none_or(|summary| !self.sensors.differs_from(&summary.sensors));
+        let member_count = u32::try_from(self.roster.iter().count()).unwrap_or(u32::MAX);
+        if !is_similar && self.load_due <= self.now.at {
+            self.load_due = self.now.at + LOAD_INTERVAL * member_count;
+            self.load = load;
+            self.publish_summary();
+        }
+    }
+
+    fn on_disk(&mut self, disk: DiskState) {
+        self.disk = disk;
+        self.publish_summary();
+    }
+
+    fn on_appended(&mut self, now: Now, ticket: Ticket) {
+        self.events.on_appended(now, ticket);
+        self.migration.on_appended(ticket, &mut self.out);
+        for (key, stamp, value) in self.crdt.on_appended(ticket) {
+            self.gossip.publish_stored(now, key, stamp, value, &mut self.out);
+        }
+        for (ticket, result) in self.unsynced.remove(&ticket).unwrap_or_default() {
+            self.out.effect(Effect::Reply { ticket, result });
+        }
+    }
+
+    fn on_append_failed(&mut self, ticket: Ticket, reason: String) {
+        for (ticket, result) in self.unsynced.remove(&ticket).unwrap_or_default() {
+            let result = result.and(Err(CommandError::ReadOnly { reason: reason.clone() }));
+            self.out.effect(Effect::Reply { ticket, result });
+        }
+        self.events.on_append_failed(&reason, &mut self.out);
+        self.read_only = Some(reason);
+    }
+}
+
+impl std::fmt::Debug for Node {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Node")
+            .field("me", &self.me)
+            .field("incarnation", &self.incarnation)
+            .field("cluster", &self.roster.cluster())
+            .finish_non_exhaustive()
+    }
+}
+
+impl Profile {
+    fn for_new_cluster(name: String, certificate: Certificate, founded: Wall) -> Self {
+        Self {
+            cluster_name: default_names::cluster_name(&name),
+            name,
+            labels: BTreeMap::new(),
+            programs: None,
+            certificate,
+            founded,
+            whereabouts: Whereabouts::default(),
+        }
+    }
+}

@@ -1,0 +1,203 @@
+//! List of problems, derived from the state of the node.
+
+mod addresses;
+mod agents;
+mod alerts;
+mod data;
+mod dismissals;
+mod endings;
+mod notifications;
+mod originals;
+mod outages;
+mod places;
+mod thresholds;
+
+use covey_cluster_logic::cluster_state::Voters;
+use covey_types::{alert::Subject, node_summary::DiskState, uplink::Witness};
+
+use crate::{
+    node::{Node, NodeState, NodeView},
+    problems::{ProblemKind, ProblemSeverity, ProblemView, Remedy},
+};
+
+impl Node {
+    /// Returns the open problems and notices, the most severe first.
+    #[must_use]
+    pub fn problems(&self) -> Vec<ProblemView> {
+        self.problems_with(&self.nodes())
+    }
+
+    /// Returns the open problems and notices, given the views of the members.
+    pub(super) fn problems_with(&self, nodes: &[NodeView]) -> Vec<ProblemView> {
+        let mut problems = self.detected_problems(nodes);
+        for problem in &mut problems {
+            problem.dismissed = self.is_dismissed(problem);
+            if problem.dismissed {
+                problem.severity = ProblemSeverity::Notice;
+            }
+
+            let alert = problem.key().and_then(|key| key.active_alert(&self.gossip));
+            let alerted = problem.alerted.or(alert.map(|alert| alert.raised));
+            problem.alerted = alerted.filter(|_| !problem.is_notice());
+        }
+
+        problems.sort_by_key(|problem| (problem.dismissed, problem.severity, problem.kind));
+        problems
+    }
+
+    /// Returns the problems regardless of dismissals, the most severe first.
+    fn detected_problems(&self, nodes: &[NodeView]) -> Vec<ProblemView> {
+        let mut problems = self.local_problems();
+        problems.extend(self.shell_problems.iter().filter(|it| is_from_raft(it)).cloned());
+        problems.extend(self.quorum_problem(nodes));
+        problems.extend(self.member_problems(nodes));
+        problems.extend(self.succession_problems(nodes));
+        problems.extend(self.agent_problems());
+        problems.extend(self.update_problems());
+        problems.extend(self.replacement_problems());
+        problems.extend(self.secret_problem());
+        problems.extend(addresses::problems(self.specs().map(AsRef::as_ref).collect()));
+        problems.extend(self.tls_problem());
+        problems.extend(self.data_problems(nodes));
+        problems.extend(self.unprotected_notices());
+        problems.extend(nodes.iter().filter_map(|node| self.space_problem(node)));
+        self.add_image_problems(&mut problems);
+        self.add_engine_problems(&mut problems, nodes);
+
+        self.add_consequences(&mut problems, nodes);
+        self.add_threshold_problems(&mut problems);
+        self.add_reported_problems(&mut problems, nodes);
+        problems.sort_by_key(|problem| (problem.severity, problem.kind));
+        problems
+    }
+
+    /// Returns the faults that only this node sees.
+    fn local_problems(&self) -> Vec<ProblemView> {
+        let mut problems = self.shell_problems.clone();
+        problems.retain(|problem| !is_from_raft(problem));
+        problems.extend(self.network_problem());
+        problems.extend(self.delivery_problem());
+
+        // Reports the write error until the shell, a moment later, reports the fault of the disk
+        // with its path.
+        if let Some(reason) = self.read_only.as_ref().filter(|_| self.disk == DiskState::Healthy) {
+            let text = format!("This computer cannot write to its disk: {reason}");
+            let problem = ProblemView::new(ProblemKind::DiskFailing, Subject::Node(self.me), text);
+            problems.push(problem.remedy(Remedy::view_node(self.me, "this computer")));
+        }
+
+        problems.into_iter().map(|problem| problem.on_computer(&self.profile.name)).collect()
+    }
+
+    fn quorum_problem(&self, nodes: &[NodeView]) -> Option<ProblemView> {
+        /// Time after the loss of the only voter in which no lost majority is reported. Within it
+        /// the shell reports that the survivor continues alone.
+        const SURVIVOR_GRACE_MS: u64 = 5_000;
+        let is_just_lost = |node: &NodeView| {
+            self.loss(node.id).is_some()
+                && self.now.wall.0.abs_diff(node.since.0) < SURVIVOR_GRACE_MS
+        };
+        if self.shell_problems.iter().any(|problem| problem.kind == ProblemKind::NoQuorum)
+            || self.supervision.voters().need == 1
+                && nodes.iter().filter(|node| !node.this).any(is_just_lost)
+        {
+            return None;
+        }
+        let Voters { have, need } =
+            Some(self.supervision.voters()).filter(|voters| voters.is_lost())?;
+        let text = format!("Too few computers are reachable: {have} of {need} needed");
+        let problem =
+            ProblemView::new(ProblemKind::NoQuorum, Subject::Cluster(self.cluster()), text).detail(
+                "Jobs, schedules, sessions and settings wait until the lost computers are back.",
+            );
+        Some(problem.remedy(Remedy::view_recovery()))
+    }
+
+    fn member_problems(&self, nodes: &[NodeView]) -> Vec<ProblemView> {
+        let mut problems: Vec<ProblemView> = nodes.iter().filter_map(remote_disk_problem).collect();
+        let down_nodes = nodes.iter().filter(|node| node.state == NodeState::Down);
+        if self.local_view().is_isolated() {
+            let since = down_nodes.map(|node| node.since).max().unwrap_or(self.now.wall);
+            let reaches_router = self.membership.witness() == Witness::Router
+                && !self.membership.has_lost_witness(self.now);
+            let advice = if reaches_router {
+                "Its router answers, so check that the others are on and in the same network."
+            } else {
+                "Check its cable or Wi-Fi."
+            };
+            let text = "This computer is cut off: no connection to any other";
+            let problem = ProblemView::new(ProblemKind::CutOff, Subject::Node(self.me), text)
+                .detail(format!("{advice} The data of other computers is outdated."))
+                .since(since)
+                .remedy(Remedy::check_connection());
+            // The problem is marked as alerted directly, so that the local user is notified
+            // although this node cannot reach the cluster.
+            problems.push(ProblemView { alerted: Some(since), ..problem });
+        } else {
+            problems.extend(down_nodes.map(|node| {
+                let detail =
+                    format!("Check the power and network of {}, or start Covey there.", node.name);
+                member_problem(
+                    ProblemKind::NodeDown,
+                    node,
+                    format!("No connection to {}", node.name),
+                )
+                .detail(detail)
+                .since(node.since)
+            }));
+        }
+        problems.extend(nodes.iter().filter(|node| self.events.is_clock_ahead(node.id, self.now)).map(
+            |node| {
+                let text = format!("Clock out of sync on {}", node.name);
+                member_problem(ProblemKind::ClockAhead, node, text)
+                    .detail("Enable network time there. Until then its events and schedules may have the wrong time.")
+            },
+        ));
+        if nodes.len() > 1 && self.admin_count() == 1 {
+            let cluster = Subject::Cluster(self.cluster());
+            let problem = ProblemView::new(ProblemKind::OneAdmin, cluster, "Only one admin")
+                .detail("Without it, no computer can join. Give another computer the role Admin.");
+            problems.push(problem.remedy(Remedy::change_roles()));
+        }
+        problems
+    }
+}
+
+/// Returns `true` for a problem that the shell of every node derives from the Raft group.
+fn is_from_raft(problem: &ProblemView) -> bool {
+    matches!(problem.subject, Subject::Schedule(_))
+        || matches!(problem.kind, ProblemKind::NoQuorum | ProblemKind::NoLeader)
+        || problem.kind == ProblemKind::ReservationContested
+}
+
+fn member_problem(kind: ProblemKind, node: &NodeView, text: String) -> ProblemView {
+    ProblemView::new(kind, Subject::Node(node.id), text)
+        .remedy(Remedy::view_node(node.id, &node.name))
+}
+
+/// Returns the fault that a present member reports of its disk.
+fn remote_disk_problem(node: &NodeView) -> Option<ProblemView> {
+    let is_present =
+        matches!(node.state, NodeState::Alive | NodeState::Suspect | NodeState::Resuming);
+    if node.this || !is_present {
+        return None;
+    }
+    let see_its_status = "The status of that computer has the cause and the remedy.";
+    let (fault, detail) = match node.disk {
+        DiskState::Healthy => return None,
+        DiskState::Filling => ("Restoring a damaged store", "Other computers send the data."),
+        DiskState::Full => ("Disk full", "Free some space there. Until then it rejects changes."),
+        DiskState::ReadOnly => {
+            ("Read-only disk", "Remount the disk as writable. Until then it rejects changes.")
+        }
+        DiskState::Failing => ("Disk error", see_its_status),
+        DiskState::Damaged => ("Damaged store", see_its_status),
+    };
+    let mut problem =
+        member_problem(ProblemKind::NodeDisk, node, format!("{fault} on {}", node.name))
+            .detail(detail);
+    if node.disk == DiskState::Filling {
+        problem.severity = ProblemSeverity::Warning;
+    }
+    Some(problem)
+}

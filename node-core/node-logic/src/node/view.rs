@@ -1,0 +1,443 @@
+//! Views for display: table rows, keyed by `id`.
+
+use std::collections::BTreeMap;
+
+use covey_cluster_logic::questions::OpenQuestionView;
+use covey_types::{
+    ContentId,
+    agent::{
+        AgentExit, AgentKind, AgentPhase, Port, ProgramPolicy, RestartRule, Runtime,
+        SupervisionGroup, UnprotectedPlace,
+    },
+    certificate::Role,
+    credits::Ask,
+    ids::{ClusterId, Name, NodeId},
+    node_summary::{DiskState, GpuReading},
+    time::Wall,
+    uplink::Witness,
+};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use crate::{migration::SchedulingView, problems::ProblemView};
+
+/// Status of this node and its cluster, in one row.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct StatusView {
+    pub node: NodeId,
+    pub name: String,
+    pub cluster: ClusterId,
+    pub cluster_name: String,
+    pub role: Role,
+    /// Default role of the next admitted node: `admin` until the cluster has two, so that it
+    /// survives the loss of either.
+    pub default_role: Role,
+    pub version: String,
+    /// Number of live members, including this node.
+    pub nodes_alive: u32,
+    pub nodes_known: u32,
+    pub agents_running: u32,
+    pub agents_known: u32,
+    /// Number of live members whose last digest equalled the local digest, including this node.
+    pub converged: u32,
+    /// Agent messages per second, over all live members.
+    pub messages_per_s: u32,
+    /// `true` if the store accepts writes.
+    pub writable: bool,
+    /// Means by which this node distinguishes the loss of a member from the loss of its own
+    /// network.
+    pub witness: Witness,
+    /// State of the cluster in one line, which every client shows unchanged.
+    pub headline: String,
+    /// State of the computers and of the data, in whole sentences.
+    pub summary: String,
+    /// Open problems and notices, most severe first.
+    pub problems: Vec<ProblemView>,
+    /// Freeze of placement: agents stay on their nodes; `None` if placement is not frozen.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub frozen: Option<FreezeView>,
+    /// Open questions that the user of this node may answer. Clients read the forms that they show.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(optional, as = "Option<Vec<OpenQuestionView>>")]
+    pub questions: Vec<OpenQuestionView>,
+    /// Local network of this computer; `None` without one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub network: Option<NetworkView>,
+    /// `true` if this computer is portable and has left its home networks.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(optional, as = "Option<bool>")]
+    pub away: bool,
+    /// Ids and last names of the nodes that left or were removed, which events still mention.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(optional, as = "Option<Vec<(NodeId, String)>>")]
+    pub former_members: Vec<(NodeId, String)>,
+}
+
+/// Local network of a computer.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct NetworkView {
+    /// Subnet, and the hardware address of the router.
+    pub name: String,
+    /// `true` for a home network, the only kind that agents are served to.
+    pub home: bool,
+}
+
+/// Author and time of a freeze of placement.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct FreezeView {
+    /// Node of the user.
+    pub by: NodeId,
+    pub since: Wall,
+}
+
+/// Member as seen by this node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[expect(clippy::struct_excessive_bools, reason = "independent columns of a row")]
+pub struct NodeView {
+    pub id: NodeId,
+    pub name: String,
+    /// `true` for the reporting node.
+    pub this: bool,
+    pub role: Role,
+    /// Liveness, as judged by this node.
+    pub state: NodeState,
+    /// Start of the state.
+    pub since: Wall,
+    pub version: String,
+    /// Operating system.
+    pub os: String,
+    /// CPU architecture.
+    pub arch: String,
+    /// Logical CPUs.
+    pub cpus: u16,
+    /// Memory in MiB.
+    pub memory_mib: u32,
+    /// CPU usage, in percent of one CPU.
+    pub cpu_percent: u32,
+    /// Memory in use, in MiB.
+    pub used_mib: u32,
+    /// Agent messages handled in the last second.
+    pub messages_per_s: u32,
+    pub agents: u32,
+    /// Ask for a second of an agent's work, in thousandths of a credit; `None` if the node takes no
+    /// auctioned work.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub ask: Option<Ask>,
+    pub disk: DiskState,
+    pub labels: BTreeMap<String, String>,
+    /// Permitted programs of remote users.
+    pub programs: ProgramPolicy,
+    /// Cordon or drain with its reason; `None` for a node that accepts agents.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub scheduling: Option<SchedulingView>,
+    /// Listening addresses of the fabric.
+    pub addresses: Vec<String>,
+    /// Start of the process.
+    pub started: Option<Wall>,
+    /// Link from this node; `None` to itself and while disconnected.
+    pub link: Option<LinkView>,
+    /// Members with a different view of the node.
+    pub seen_by: Vec<PeerOpinionView>,
+    /// Admin that admitted the node, or changed its role last; `None` for the founder.
+    pub certified_by: Option<NodeId>,
+    /// Time of the admission, or of the latest change of the role.
+    pub certified: Option<Wall>,
+    /// `true` for a computer that is carried around.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(optional, as = "Option<bool>")]
+    pub portable: bool,
+    /// `true` if the computer is portable and reported that it has left its home networks.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[ts(optional, as = "Option<bool>")]
+    pub away: bool,
+    /// CPU temperature in degrees Celsius; `None` if not measured.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub temperature_c: Option<u32>,
+    /// Size of the volume of the data folder in MiB; `None` if not measured.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub disk_mib: Option<u32>,
+    /// Space in use on that volume in MiB; `None` if not measured.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub disk_used_mib: Option<u32>,
+    /// Received plus sent bytes per second; `None` if not measured.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub network_bytes_per_s: Option<u64>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(optional, as = "Option<Vec<GpuView>>")]
+    pub gpus: Vec<GpuView>,
+}
+
+/// GPU of a member. Values that are not measured are absent, as while the GPU is suspended.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct GpuView {
+    /// Product name.
+    pub name: String,
+    /// Load in percent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub percent: Option<u32>,
+    /// Video memory in MiB.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub memory_mib: Option<u32>,
+    /// Video memory in use in MiB.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub used_mib: Option<u32>,
+    /// Temperature in degrees Celsius.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub temperature_c: Option<u32>,
+}
+
+impl From<GpuReading> for GpuView {
+    fn from(reading: GpuReading) -> Self {
+        let GpuReading { name, percent, memory_mib, used_mib, temperature_c } = reading;
+        Self { name, percent, memory_mib, used_mib, temperature_c }
+    }
+}
+
+/// View of a member by a remote member.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct PeerOpinionView {
+    /// Observing member.
+    pub node: NodeId,
+    /// Observed liveness.
+    pub state: NodeState,
+}
+
+/// Liveness of a member, as judged by this node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum NodeState {
+    /// Heartbeats arrive as expected.
+    Alive,
+    /// Silent for longer than expected.
+    Suspect,
+    /// Silent for too long, or its process is gone.
+    Down,
+    /// Left gracefully.
+    Left,
+    /// Announced that its machine goes to sleep.
+    Sleeping,
+    /// Resumed from sleep; accepts no agents until it has synchronized.
+    Resuming,
+    /// No heartbeat since the recent start of this node.
+    Unseen,
+}
+
+/// Link, as measured by this node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct LinkView {
+    /// Median round trip of a heartbeat over a minute, in microseconds.
+    pub rtt_us: u32,
+    /// Time since the latest heartbeat, in milliseconds.
+    pub silence_ms: u32,
+    /// `true` if the last digest of the member equalled the local digest.
+    pub converged: bool,
+    /// 95th percentile of the round trips of a minute, in microseconds.
+    pub rtt_p95_us: u32,
+    /// Heartbeats of a minute without a timely reply, in percent.
+    pub late_percent: u32,
+}
+
+/// Agent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct AgentView {
+    pub id: Name,
+    #[serde(default)]
+    pub kind: AgentKind,
+    /// Recent traffic over all gateways; `None` for an agent that is not a service.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub traffic: Option<AgentTraffic>,
+    /// Runtime, without the contents of its files.
+    pub runtime: Runtime,
+    /// Ports: `http://NAME.localhost`, with the port of the panel, leads to the first HTTP port,
+    /// and `localhost:NUMBER` to a TCP port.
+    pub ports: Vec<Port>,
+    /// Numbers among them that only root could open at `localhost`, because another node runs the
+    /// stack.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(optional, as = "Option<Vec<u16>>")]
+    pub remote_ports: Vec<u16>,
+    pub capabilities: Vec<String>,
+    pub restart: RestartRule,
+    /// Stop timeout in effect, in milliseconds.
+    #[ts(optional, as = "Option<u32>")]
+    pub stop_ms: u64,
+    /// `true` if the agent should run.
+    pub should_run: bool,
+    /// Health, which also takes recent exits into account, unlike the phase.
+    pub health: AgentHealth,
+    /// Reason for the health in a few words, such as `crashed 14 times`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub health_note: Option<String>,
+    /// Node that would take over after the loss of the hosting node; `None` without a definite
+    /// one. The views of a running node add it from [`Node::takeovers`](super::Node::takeovers).
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub takeover: Option<TakeoverView>,
+    /// Phase on the hosting node; `None` if no live node hosts the agent.
+    pub phase: Option<AgentPhase>,
+    /// Start of the phase.
+    pub since: Option<Wall>,
+    pub node: Option<NodeId>,
+    /// Target node that prepares to take over a moving agent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional, as = "Option<String>")]
+    pub moving_to: Option<NodeId>,
+    /// Preferred node, chosen by a user; used while that node is up.
+    pub pin: Option<NodeId>,
+    /// Node whose user started the agent.
+    pub owner: NodeId,
+    /// Restarts since the last start by a user.
+    pub restarts: u32,
+    pub last_exit: Option<AgentExit>,
+    /// Time of the last exit.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional, as = "Option<u32>")]
+    pub last_exit_at: Option<Wall>,
+    pub replica_of: Option<Name>,
+    /// Reasons why the agent does not run although it should, as sentences.
+    pub waiting: Vec<String>,
+    /// Newest snapshot of the data folder; `None` without such a folder, and before the first
+    /// snapshot.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub data: Option<DataView>,
+    /// Places to which the agent may write, and that no snapshot includes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(optional, as = "Option<Vec<UnprotectedPlace>>")]
+    pub unprotected: Vec<UnprotectedPlace>,
+    /// Supervision group of the agent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub group: Option<SupervisionGroup>,
+    /// Agents that must run first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[ts(optional, as = "Option<Vec<String>>")]
+    pub depends_on: Vec<Name>,
+    /// Time at which the version in effect was written; `None` if it came without an update.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub updated: Option<Wall>,
+}
+
+/// Recent traffic of a service. Figures that do not apply to its kind are absent.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct AgentTraffic {
+    /// Requests in the last minute.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub requests_per_min: Option<u32>,
+    /// Responses with a status of 500 or above in the last minute.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub errors_per_min: Option<u32>,
+    /// Open connections through gateways, including requests in flight.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub connections: Option<u32>,
+    /// Speed at which a model server wrote in the last minute; `None` without output.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub tokens_per_s: Option<u32>,
+    /// Tools of an MCP server; `None` until the server has listed them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub tools: Option<u32>,
+    /// `true` if clients also reach the service without a gateway, and are not counted then.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_partial: bool,
+}
+
+/// Health of an agent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum AgentHealth {
+    /// Runs on a node that answers.
+    Healthy,
+    /// Starts or restarts, and has not crashed repeatedly.
+    Starting,
+    /// Keeps crashing, fails its health check, or cannot start; a problem names the cause.
+    Unhealthy,
+    /// Should run, but no node that answers hosts it.
+    Waiting,
+    /// Stopped by a user, or finished.
+    Stopped,
+}
+
+/// Node on which an agent would continue.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct TakeoverView {
+    pub node: NodeId,
+    /// Time of the newest snapshot of the agent's data on that node; `None` without one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[ts(optional)]
+    pub snapshot_at: Option<Wall>,
+}
+
+/// Newest snapshot of an agent's data folder.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct DataView {
+    /// Files in the content store.
+    pub content: ContentId,
+    /// Nodes with the snapshot, in addition to the folder on the agent's node.
+    pub nodes: Vec<NodeId>,
+    pub taken: Wall,
+    /// Size of the folder, in bytes.
+    pub size: u64,
+    /// Time for which the program was paused, in microseconds; `None` if it had ended.
+    pub pause_us: Option<u64>,
+}
+
+/// Node as a candidate for an agent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct CandidateView {
+    pub node: NodeId,
+    pub name: String,
+    /// Score by the agent's strategy, the highest wins; `None` for an excluded node. Rendezvous
+    /// score, idle percent of a CPU, or share of the node that the agent would have.
+    pub score: Option<u32>,
+    /// Ask of the node, if the agent is placed by auction: the lowest wins, raised by placements
+    /// since the ask.
+    pub ask: Option<Ask>,
+    /// Number of other replicas of the agent in the same location; the fewest take precedence over
+    /// the highest score.
+    pub colocated_replicas: u32,
+    /// Violated constraints, as sentences.
+    pub excluded: Vec<String>,
+    /// `true` if the node hosts the agent.
+    pub hosts: bool,
+    /// Terms of the score, as phrases.
+    pub terms: Vec<String>,
+}
+
+/// Explanation of an agent's placement.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct PlacementView {
+    /// Every member as a candidate, best first.
+    pub candidates: Vec<CandidateView>,
+    /// Reasons why the agent does not run although it should, as sentences.
+    pub waiting: Vec<String>,
+}
+
+/// Fail-over target of an agent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct FailoverTargetView {
+    pub agent: Name,
+    /// Target node; `None` if no node qualifies, or if the choice is random.
+    pub to: Option<NodeId>,
+    /// Reasons why no node qualifies, as sentences.
+    pub waiting: Vec<String>,
+}

@@ -1,0 +1,209 @@
+//! Effects that a node requests from the shell.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use covey_cluster_logic::name_leases;
+use covey_types::{
+    agent::{AgentSpec, AgentState, DataOperation},
+    event::EventRecord,
+    ids::{Epoch, Name, NodeId, Ticket},
+    lease::LockKey,
+    network::NetworkId,
+    time::Wall,
+};
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    message::{Hello, LobbyAnswer, LobbyRequest, Message, Publication},
+    outbox::{CommandError, CommandOutcome, Detours, Entrance, ExportedState, Route},
+    records::{LocalVariable, SharedKey, SharedWrite, Snapshot},
+};
+
+/// Effect requested by a node; the shell executes effects in order.
+#[derive(Clone, Debug)]
+pub enum Effect {
+    /// Sends a message to a connected member; lost silently if the connection is gone.
+    Send { to: NodeId, message: Message },
+    /// Publishes to every member by gossip; may be lost.
+    Publish(Publication),
+    /// Restricts the fabric to exactly these peers, and closes all other connections.
+    Allow(BTreeSet<NodeId>),
+    /// Dials a member on the fabric, in addition to an existing connection.
+    Dial {
+        peer: NodeId,
+        /// Addresses to try first; the address book and the routing table contain more.
+        addresses: Vec<String>,
+    },
+    /// Closes all fabric connections to a peer.
+    Disconnect { peer: NodeId },
+    /// Sets the `Hello` with which the lobby responds to a hello, and which discovery announces.
+    SetHello(Hello),
+    /// Sends a request in the lobby.
+    LobbyRequest { ticket: Ticket, to: NodeId, request: LobbyRequest },
+    /// Reports the lobby addresses of a node.
+    LobbyLocated {
+        node: NodeId,
+        /// Multiaddresses.
+        addresses: Vec<String>,
+    },
+    /// Answers a request in the lobby.
+    LobbyAnswer { ticket: Ticket, answer: LobbyAnswer },
+    /// Writes records durably and atomically, in the order of the effects.
+    Append { ticket: Ticket, records: Vec<StoreRecord> },
+    /// Archives the state that this node leaves behind on joining a different cluster, with the
+    /// replicated state of the Raft group, in a readable format. Completes before the following
+    /// effects.
+    Archive(Box<ExportedState>),
+    /// Reads stored events of one origin.
+    LoadEvents {
+        ticket: Ticket,
+        origin: NodeId,
+        /// First sequence number.
+        from: u64,
+        /// Maximum number of events.
+        limit: u32,
+    },
+    /// Drops expired events, oldest first, from the start of every origin; ends in `EventsDropped`.
+    DropEvents(Expiry),
+    /// Reports that the disk lost the latest events of this node. Remote members hold its events up
+    /// to `last`, and the node fetches them.
+    OwnEventsLost {
+        /// Latest sequence number held by remote members.
+        last: u64,
+    },
+    /// Starts an agent; ends in `AgentStarted` or `AgentExited`. An agent with state hand-off
+    /// accepts no calls before [`Self::RestoreAgent`]; `AgentWarm` reports that it is ready for the
+    /// state.
+    StartAgent {
+        spec: Arc<AgentSpec>,
+        epoch: Epoch,
+        /// Fencing token, if granted by the Raft group.
+        token: Option<u64>,
+    },
+    /// Requests the lease of an exclusive agent or of this node's names from the Raft group, and
+    /// renews it until [`Self::Release`]; every response is an
+    /// [`Input::Lease`](crate::Input::Lease).
+    Claim {
+        lock: LockKey,
+        /// Unique identifier of the claim.
+        claim: Epoch,
+        lease: Duration,
+    },
+    /// Releases a lease that this node no longer uses.
+    Release { lock: LockKey, claim: Epoch },
+    /// Proposes a change of name ownership to the Raft group; ends in
+    /// [`Input::NameLeaseResponse`](crate::Input).
+    ProposeNameLease { ticket: Ticket, command: name_leases::NameLeaseCommand },
+    /// Passes the state to a started agent that waits for it, or lets the agent begin without a
+    /// state; ends in `AgentStarted` or `AgentExited`. May precede `AgentWarm`.
+    RestoreAgent { name: Name, epoch: Epoch, state: Option<AgentState> },
+    /// Suspends an agent: holds new calls back, completes pending calls and exports the state; ends
+    /// in `AgentSuspended` or `AgentExited`.
+    SuspendAgent { name: Name, epoch: Epoch },
+    /// Resumes a suspended agent with the calls held back, or cancels a suspension in progress.
+    ResumeAgent { name: Name, epoch: Epoch },
+    /// Passes the state of an instance that lost its name to the winning instance, which merges
+    /// both states if supported and otherwise continues unchanged.
+    MergeAgent {
+        name: Name,
+        /// Epoch of the winning instance.
+        epoch: Epoch,
+        /// State of the losing instance.
+        state: AgentState,
+    },
+    /// Performs an operation on the data of an agent; ends in [`Input::Data`](crate::Input::Data).
+    Data { name: Name, operation: DataOperation },
+    /// Ends the instance of a stack, and leaves its containers and its open data folder to the next
+    /// instance; ends in `AgentExited`. Any other instance is stopped within `grace`.
+    DetachAgent { name: Name, epoch: Epoch, grace: Duration },
+    /// Stops an agent, and kills it after `grace`; ends in `AgentExited`.
+    StopAgent {
+        name: Name,
+        epoch: Epoch,
+        /// Timeout before the kill.
+        grace: Duration,
+    },
+    /// Sets the route of messages for `name`, or removes the route with `None`.
+    Route { name: Name, route: Option<Route> },
+    /// Sets the members that requests to services avoid, and the spares that serve instead.
+    Detours(Detours),
+    /// Sets the loopback TCP ports at which this node accepts connections, each for an agent on a
+    /// different node.
+    ///
+    /// Ports that are no longer listed are closed before the next effect, which may start a program
+    /// that listens there.
+    Listen(BTreeMap<u16, Name>),
+    /// Sets the TCP ports at which this node accepts connections from its containers.
+    ///
+    /// The address is not loopback, so the map includes the agents of this node. Ports that are no
+    /// longer listed are closed before the next effect, which may start a program that listens at
+    /// all addresses.
+    ListenForContainers(BTreeMap<u16, Name>),
+    /// Sets the further addresses of agents on this node, such as those for the local network.
+    ///
+    /// Ports that are no longer listed are closed before the next effect.
+    Serve(Box<Entrance>),
+    /// Probes the link and the default gateway; always answered by
+    /// [`Input::Uplink`](crate::Input::Uplink).
+    ProbeUplink,
+    /// Sets the networks to which the agents of `Serve` are served: the current networks that
+    /// are home networks.
+    AdmitNetworks(Vec<NetworkId>),
+    /// Answers a command.
+    Reply { ticket: Ticket, result: Result<CommandOutcome, CommandError> },
+}
+
+/// Record of the store; small except for specifications, which carry files.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum StoreRecord {
+    /// Write of a shared value; replaces the previous write of the same key and writer.
+    Shared(SharedWrite),
+    /// Snapshot of an agent's state; replaces the previous snapshot, or deletes it with `None`.
+    Snapshot(Name, Option<Snapshot>),
+    /// Deletion of all shared values and snapshots: this node joins a different cluster.
+    ClearShared,
+    /// Profile of the node; replaces the previous profile.
+    Profile(crate::records::Profile),
+    /// Start of this node's writes to CRDT counters and variables; deleted with the shared values.
+    WritesSince((Wall, u32)),
+    /// Variable local to this node; replaces the previous value, or deletes it with `None`.
+    Local(Name, Option<LocalVariable>),
+    /// Event of this or a remote node.
+    Event(Arc<EventRecord>),
+    /// New start of the stored events of `origin`: earlier events are deleted, and the gap up to
+    /// `first` is lost on all nodes.
+    EventsFrom {
+        origin: NodeId,
+        /// Sequence number of the first retained event.
+        first: u64,
+    },
+    /// Deletion of the write of one writer under a shared key.
+    ForgetShared(SharedKey, NodeId),
+}
+
+/// Conditions for dropping stored events, oldest first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Expiry {
+    /// Events before this time are dropped.
+    pub before: Wall,
+    /// Maximum size of the remaining events, in bytes.
+    pub bytes: u64,
+    /// This node, and the highest number of its events that may be dropped: later events are on no
+    /// other disk.
+    pub own: (NodeId, u64),
+}
+
+/// Cause of a failed dial attempt.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DialFailure {
+    /// Every address refused the connection: the machine is up, and no process listens.
+    Refused,
+    /// No response, no address, or no route.
+    Unreachable,
+    /// A different node answered, or the member rejected this node.
+    Denied,
+}

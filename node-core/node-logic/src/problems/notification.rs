@@ -1,0 +1,97 @@
+//! Notifications, and the state of their delivery to each receiver.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use covey_cluster_logic::settings::AlertTarget;
+use covey_types::time::{Instant, Now, Wall};
+
+use super::{ProblemKey, ProblemView, key::short_hash};
+use crate::records::{QuestionReceipt, ReceiverId};
+
+/// Message that a receiver lacks at this moment.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Notification {
+    pub target: AlertTarget,
+    /// Number of attempts for this receiver whose outcome the node has handled. The shell makes one
+    /// attempt for each number, so a receiver gets one message at a time.
+    pub sequence: u64,
+    pub content: NotificationContent,
+}
+
+/// Content of a [`Notification`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum NotificationContent {
+    /// A problem is open.
+    Problem { key: ProblemKey, episode: u64, problem: Box<ProblemView> },
+    /// The problem with the sentence `was` has ended in the way that `text` states.
+    Ending { key: ProblemKey, episode: u64, text: String, was: String },
+    /// A question waits for a person; `receipts` are those of the receiver after the delivery.
+    Question { id: u64, receipts: Vec<QuestionReceipt> },
+    /// Deliveries have failed since this time, and the messages are no longer current.
+    Missed { since: Wall },
+}
+
+/// Outcome of an attempt to deliver a notification.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct DeliveryOutcome {
+    pub notification: Notification,
+    /// Reason for the failure, without credentials; `None` if the receiver has accepted the message.
+    pub error: Option<String>,
+}
+
+/// Attempts of this node, by receiver.
+#[derive(Debug, Default)]
+pub(crate) struct Deliveries {
+    sequences: BTreeMap<ReceiverId, u64>,
+    failures: BTreeMap<ReceiverId, DeliveryFailure>,
+}
+
+/// Failed attempts since the last success.
+#[derive(Debug)]
+pub(crate) struct DeliveryFailure {
+    pub(crate) since: Wall,
+    pub(crate) attempts: u32,
+    pub(crate) reason: String,
+    pub(crate) retry_at: Instant,
+}
+
+impl From<&AlertTarget> for ReceiverId {
+    fn from(target: &AlertTarget) -> Self {
+        Self(short_hash(&target.to_string()))
+    }
+}
+
+impl Deliveries {
+    /// Longest pause between attempts, and so the longest delay after a receiver is back.
+    const MAX_PAUSE: Duration = Duration::from_mins(1);
+
+    pub(crate) fn sequence(&self, target: &AlertTarget) -> u64 {
+        self.sequences.get(&ReceiverId::from(target)).copied().unwrap_or_default()
+    }
+
+    pub(crate) fn failure(&self, target: &AlertTarget) -> Option<&DeliveryFailure> {
+        self.failures.get(&ReceiverId::from(target))
+    }
+
+    /// Records the outcome of an attempt. The pause after a failure doubles from one second.
+    pub(crate) fn record(&mut self, now: Now, receiver: ReceiverId, error: Option<String>) {
+        *self.sequences.entry(receiver).or_default() += 1;
+        let earlier = self.failures.remove(&receiver);
+        let Some(reason) = error else { return };
+
+        let attempts = earlier.as_ref().map_or(0, |earlier| earlier.attempts);
+        let pause = Duration::from_secs(2_u64.saturating_pow(attempts)).min(Self::MAX_PAUSE);
+        let failure = DeliveryFailure {
+            since: earlier.map_or(now.wall, |earlier| earlier.since),
+            attempts: attempts.saturating_add(1),
+            reason,
+            retry_at: now.at + pause,
+        };
+        self.failures.insert(receiver, failure);
+    }
+
+    /// Forgets the failures of all receivers but `targets`.
+    pub(crate) fn retain(&mut self, targets: &[AlertTarget]) {
+        self.failures.retain(|id, _| targets.iter().any(|target| ReceiverId::from(target) == *id));
+    }
+}

@@ -1,0 +1,218 @@
+//! Preconditions for starting an agent, and for keeping it running.
+
+use std::time::Duration;
+
+use covey_cluster_logic::cluster_state::Voters;
+use covey_types::{
+    agent::{AgentPhase, OnLoss, PartitionClass},
+    ids::{Name, NodeId},
+};
+
+use crate::supervision::{
+    DataGate, DesiredState, HostedAgent, Lineage, decision_inputs::DecisionInputs,
+    majority::PartitionSide, stored_agent,
+};
+
+/// Reason why an agent does not run although it should.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum HoldReason {
+    /// This node has not synchronized with the members yet.
+    Settling,
+    /// A dependency does not run.
+    Dependency(Name),
+    /// A related agent does not exist.
+    Unknown(Name),
+    /// An agent that must run on the same node does not run.
+    Affinity(Name),
+    /// A sibling with a lower start order starts first.
+    Earlier(Name),
+    /// A sibling exceeded its restart limit.
+    FailedSibling(Name),
+    /// This partition has no majority.
+    Minority(PartitionSide),
+    /// The partition without a majority may still run the agent for this long.
+    Margin(Duration),
+    /// An absent member may still run the agent, and has this long to return.
+    MayReturn { node: NodeId, left: Duration },
+    /// The containers of a stack may run on an absent member for this long.
+    StackLease { node: NodeId, left: Duration },
+    /// The computer of an absent member is on, and nothing stops the containers of the stack there.
+    RunsWithoutNode(NodeId),
+    /// An absent member may still run the agent, and this node does not reach its router either.
+    NoRouter(NodeId),
+    /// Too few voters are reachable to rule out a second instance.
+    NoQuorum(Voters),
+    /// The Raft group denied the lease, because a different node, if known, may still run the
+    /// agent.
+    Lease(Option<NodeId>),
+    /// The agent runs only on a chosen node, and no node was chosen.
+    NoPin,
+    /// The agent runs only on the chosen node, which may not run it.
+    PinAway(NodeId),
+    /// The chosen node is about to connect.
+    Awaited(NodeId),
+    /// The steward of the namespace has not placed the agent yet.
+    Steward(NodeId),
+    /// Placement is frozen, and the agent's node cannot run the agent now.
+    Frozen(NodeId),
+    /// This computer is away, and the agent may run on a member at home.
+    Away,
+    /// Constraints exclude every node.
+    Nowhere,
+    /// The nodes that the constraints permit, except `node`, lack a requirement of the agent.
+    OnlyOn {
+        node: NodeId,
+        /// Unmet requirements, each with the names of its nodes.
+        causes: String,
+    },
+    /// The given node was selected and is about to start the agent.
+    Starts(NodeId),
+    /// The target would be drawn from these nodes.
+    AnyOf(Vec<NodeId>),
+    /// The agent ended and waits for its restart.
+    BackingOff,
+    /// The agent exceeded its restart limit.
+    Failed,
+    /// The agent exceeded its restart limit, and starts again at a long interval.
+    Retrying,
+    /// The given node is absent, and may have later data of the agent than any present node.
+    DataAway(NodeId),
+    /// The given node has not reported the last snapshot of the agent's data yet.
+    LastSnapshot(NodeId),
+}
+
+/// Decision about a hosted agent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum HostedDecision {
+    /// Continues to run.
+    Keep,
+    /// Stops until the preconditions hold again.
+    Stop,
+    /// Restarts on this node.
+    Restart,
+}
+
+impl DecisionInputs<'_> {
+    /// Returns all reasons that prevent the start of an agent in this partition.
+    #[must_use]
+    pub fn hold_reasons(&self, desired: &DesiredState<'_>) -> Vec<HoldReason> {
+        let mut holds = Vec::new();
+        if self.is_left_at_home(desired) {
+            holds.push(HoldReason::Away);
+        }
+        if desired.spec.class == PartitionClass::MajorityOnly {
+            let side = self.side();
+            if !side.is_majority() {
+                holds.push(HoldReason::Minority(side));
+            } else if self.has_remaining_peer() {
+                holds.extend(self.margin(desired.spec).map(HoldReason::Margin));
+            }
+        }
+        if self.holder(&desired.name).is_none() {
+            holds.extend(self.wait_for_containers(desired));
+            if desired.spec.data.is_some() {
+                holds.extend(self.missing_data(desired));
+            } else if desired.spec.class == PartitionClass::Witnessed {
+                holds.extend(self.wait_after_unseen_loss(desired));
+            }
+        }
+        let voters = self.agent_leases.voters();
+        if desired.spec.class == PartitionClass::Exclusive && !voters.has_quorum() {
+            holds.push(HoldReason::NoQuorum(voters));
+        }
+        for dependency in &desired.spec.depends_on {
+            holds.extend(self.missing_dependency(&dependency.on, HoldReason::Dependency));
+        }
+        for near in &desired.spec.placement.near {
+            holds.extend(self.missing_dependency(near, HoldReason::Affinity));
+        }
+        if desired.spec.group.is_some() {
+            holds.extend(self.failed_sibling(desired).map(HoldReason::FailedSibling));
+            holds.extend(self.earlier_sibling(desired).map(HoldReason::Earlier));
+        }
+        holds
+    }
+
+    /// Returns `true` if this node lacks the lease of an exclusive agent.
+    pub(super) fn lacks_lease(&self, desired: &DesiredState<'_>) -> bool {
+        let is_granted = self.agent_leases.token(&desired.name, self.view.now.at).is_some();
+        desired.spec.class == PartitionClass::Exclusive && !is_granted
+    }
+
+    /// Returns the reason why an agent has to wait for its data, if any. After this node has
+    /// started, the agent also waits until the members had time to report a later holder.
+    fn missing_data(&self, desired: &DesiredState<'_>) -> Option<HoldReason> {
+        match Lineage::of(&desired.name, self.view).gate() {
+            DataGate::Awaits(node) => Some(HoldReason::DataAway(node)),
+            DataGate::Closing(node) => Some(HoldReason::LastSnapshot(node)),
+            DataGate::Open | DataGate::Only(_) => self.wait_for_unseen_member(desired),
+        }
+    }
+
+    fn missing_dependency(
+        &self,
+        name: &Name,
+        hold: impl Fn(Name) -> HoldReason,
+    ) -> Option<HoldReason> {
+        if self.running(name).next().is_some() {
+            return None;
+        }
+        let gossip = self.view.gossip;
+        let exists = stored_agent(gossip, name).is_some() || self.desired_state(name).is_some();
+        Some(if exists { hold(name.clone()) } else { HoldReason::Unknown(name.clone()) })
+    }
+
+    /// Decides about a hosted instance whose agent should run; a parked instance stays parked.
+    pub(super) fn check_running_conditions(
+        &self,
+        hosted: &HostedAgent,
+        desired: &DesiredState<'_>,
+    ) -> HostedDecision {
+        if !matches!(
+            hosted.status.phase,
+            AgentPhase::Starting | AgentPhase::Running | AgentPhase::BackingOff
+        ) {
+            return HostedDecision::Keep;
+        }
+        if desired.spec.class == PartitionClass::MajorityOnly && !self.side().is_majority() {
+            return HostedDecision::Stop;
+        }
+        if self.lacks_lease(desired) || self.is_barred_away(desired) {
+            return HostedDecision::Stop;
+        }
+        let uses_folder = hosted.spec.data.is_some() && hosted.status.phase == AgentPhase::Running;
+        if uses_folder && Lineage::of(&desired.name, self.view).is_displaced(self.me) {
+            return HostedDecision::Stop;
+        }
+        let is_down = |on: &Name| self.running(on).next().is_none();
+        let mut dependencies = desired.spec.depends_on.iter();
+        if dependencies.any(|dependency| dependency.loss == OnLoss::Stop && is_down(&dependency.on))
+        {
+            return HostedDecision::Stop;
+        }
+        let is_in_group = desired.spec.group.is_some();
+        if is_in_group && self.failed_sibling(desired).is_some() {
+            return HostedDecision::Stop;
+        }
+        if hosted.status.phase == AgentPhase::BackingOff {
+            return HostedDecision::Keep;
+        }
+        let epoch = hosted.status.epoch;
+        // A dependency has restarted if all its running instances are newer than this instance.
+        let has_restarted = |on: &Name| {
+            self.running(on).map(|(_, running_epoch)| running_epoch).min() > Some(epoch)
+        };
+        let mut dependencies = desired.spec.depends_on.iter();
+        if dependencies
+            .any(|dependency| dependency.loss == OnLoss::Restart && has_restarted(&dependency.on))
+        {
+            return HostedDecision::Restart;
+        }
+        if is_in_group && self.has_sibling_failed(desired, epoch) {
+            // An agent that cannot restart at once is stopped, which frees its place on this node.
+            let must_wait = !self.hold_reasons(desired).is_empty();
+            return if must_wait { HostedDecision::Stop } else { HostedDecision::Restart };
+        }
+        HostedDecision::Keep
+    }
+}

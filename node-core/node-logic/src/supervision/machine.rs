@@ -1,0 +1,537 @@
+//! State machine of supervision: reconciles the actual with the desired state.
+
+mod changes;
+mod instances;
+mod retries;
+mod spares;
+mod stacks;
+mod successors;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use covey_cluster_logic::cluster_state::Voters;
+use covey_types::{
+    agent::AgentStatus,
+    event::PlacementReason,
+    ids::{Epoch, Name, NodeId},
+    lease::LockKey,
+    limits::{SETTLE_TIMEOUT, TIMER_SLACK},
+    node_summary::NodeSummary,
+    time::{Instant, Now},
+};
+
+pub use self::stacks::{DetachReason, StackLeases};
+use self::{retries::FailedStart, spares::Spares, stacks::LocalStacks};
+use crate::{
+    gossip::GossipState,
+    membership::{Membership, Roster},
+    outbox::{Effect, InternalEvent, Outbox},
+    records::{AgentAssignment, NodeRecord, NodeRecordKey, PeerState, SharedKey, SharedValue},
+    supervision::{
+        AgentLeases, DecisionInputs, HostedAgent, PartitionTracker, PendingAssignments, Relations,
+        ReportingNodes,
+        decision::Decision,
+        desired::amend,
+        is_leaving,
+        moves::MoveTracker,
+        placement::{MemberReachability, PlacementCandidate, SecretRights},
+        proven_host,
+        requirements::unmet_of,
+        tcp_ports::TcpPorts,
+    },
+};
+
+/// Inputs of supervision: replicated state, members and their liveness.
+#[derive(Clone, Copy, Debug)]
+pub struct LocalView<'a> {
+    pub now: Now,
+    pub gossip: &'a GossipState,
+    /// Members and their roles.
+    pub roster: &'a Roster,
+    /// Liveness of the members.
+    pub membership: &'a Membership,
+}
+
+impl<'a> LocalView<'a> {
+    /// Returns the rights of the members to secrets.
+    #[must_use]
+    pub fn secret_rights(self) -> SecretRights<'a> {
+        SecretRights { shared: self.gossip.shared(), roster: self.roster }
+    }
+
+    /// Returns `true` if a member, present or not, is a portable computer.
+    #[must_use]
+    pub fn is_portable(self, node: NodeId) -> bool {
+        self.gossip.shared().get(&SharedKey::Portable(node)) == Some(&SharedValue::Portable)
+    }
+
+    /// Returns `true` if this node is probably cut off. The silence of portable computers suggests
+    /// that only if this node has lost its witness too.
+    #[must_use]
+    pub fn is_isolated(self) -> bool {
+        let is_offline = self.membership.has_lost_witness(self.now);
+        let members = self.roster.iter().map(|(node, _)| node);
+        self.membership.is_isolated(members.filter(|node| {
+            is_offline || self.membership.is_present(*node) || !self.is_portable(*node)
+        }))
+    }
+}
+
+/// Agents hosted by this node, and agents that this node may have to start.
+#[derive(Debug)]
+pub struct Supervision {
+    me: NodeId,
+    hosted: BTreeMap<Name, HostedAgent>,
+    /// Agents whose state or intent changed since their last evaluation.
+    dirty: BTreeSet<Name>,
+    /// Agents that should run and have no present host, but that this node cannot start now.
+    waiting: BTreeSet<Name>,
+    holders: ReportingNodes,
+    moves: MoveTracker,
+    pub(super) relations: Relations,
+    tcp_ports: TcpPorts,
+    partition: PartitionTracker,
+    assignments: PendingAssignments,
+    agent_leases: AgentLeases,
+    /// Latest status of ended agents: their restart counts move with them to the next node.
+    ended_agents: BTreeMap<Name, Arc<AgentStatus>>,
+    /// Agents whose programs cannot run on this node.
+    start_failures: BTreeMap<Name, FailedStart>,
+    /// Time until which placements wait for digests of members (S3); `None` once this node has
+    /// settled.
+    settles_at: Option<Instant>,
+    /// Start of the current wait for members.
+    waiting_since: Instant,
+    /// Members whose digests were compared since `waiting_since`.
+    synced: BTreeSet<NodeId>,
+    /// Restart times of agents in back-off.
+    restart_timers: BTreeSet<(Instant, Name)>,
+    /// Replaced services of this node that still finish their requests, with the time at which each
+    /// is stopped.
+    finishing: BTreeMap<Name, Instant>,
+    /// Instances that an update has set aside, until their end.
+    retired: BTreeMap<(Name, Epoch), successors::RetiredInstance>,
+    spares: Spares,
+    stacks: LocalStacks,
+    sweep_at: Instant,
+    /// `true` while this node synchronizes after a resume from sleep: nothing starts meanwhile.
+    is_resuming: bool,
+    leaving: bool,
+}
+
+impl Supervision {
+    /// Interval at which waiting agents are evaluated without a known change.
+    const SWEEP_INTERVAL: Duration = Duration::from_millis(1_000);
+    /// Time for which a service keeps running after its replacement runs on another node. Gossip
+    /// updates the routes of all nodes within milliseconds, and most requests end within a second.
+    const FINISH_TIME: Duration = Duration::from_millis(1_000);
+
+    /// Creates an empty state; the node waits for the members before it places agents, unless it is
+    /// alone.
+    #[must_use]
+    pub fn new(now: Now, me: NodeId, alone: bool) -> Self {
+        Self {
+            me,
+            hosted: BTreeMap::new(),
+            dirty: BTreeSet::new(),
+            waiting: BTreeSet::new(),
+            holders: ReportingNodes::default(),
+            moves: MoveTracker::default(),
+            relations: Relations::default(),
+            tcp_ports: TcpPorts::default(),
+            partition: PartitionTracker::new(now),
+            assignments: PendingAssignments::default(),
+            agent_leases: AgentLeases::default(),
+            ended_agents: BTreeMap::new(),
+            start_failures: BTreeMap::new(),
+            settles_at: (!alone).then(|| now.at + SETTLE_TIMEOUT),
+            waiting_since: now.at,
+            synced: BTreeSet::new(),
+            restart_timers: BTreeSet::new(),
+            finishing: BTreeMap::new(),
+            retired: BTreeMap::new(),
+            spares: Spares::default(),
+            stacks: LocalStacks::default(),
+            sweep_at: now.at + Self::SWEEP_INTERVAL,
+            is_resuming: false,
+            leaving: false,
+        }
+    }
+
+    /// Returns the present host of `name`, with the status. If several nodes report the agent, an
+    /// active instance ranks first, then the higher epoch.
+    #[must_use]
+    pub fn holder<'a>(
+        &self,
+        name: &Name,
+        view: LocalView<'a>,
+    ) -> Option<(NodeId, &'a AgentStatus)> {
+        self.holders.holder(name, view)
+    }
+
+    /// Returns the present node that prepares to receive the state of `name`.
+    #[must_use]
+    pub fn migration_target(&self, name: &Name, view: LocalView<'_>) -> Option<NodeId> {
+        self.holders.migration_target(name, view)
+    }
+
+    /// Returns `true` if this node has synchronized with the members, or waited long enough to
+    /// start agents again (S3).
+    pub(crate) fn is_settled(&self) -> bool {
+        self.settles_at.is_none() && !self.is_resuming
+    }
+
+    /// Returns `true` if this node starts agents: it has settled, and no partition is healing (S7).
+    #[must_use]
+    pub fn may_place(&self, view: LocalView<'_>) -> bool {
+        self.is_settled() && !self.partition.is_healing(view)
+    }
+
+    /// Returns `true` if a user requested a clean restart of this instance, which discards its
+    /// state.
+    #[must_use]
+    pub fn is_restart_requested(&self, name: &Name, epoch: Epoch) -> bool {
+        let hosted = self.hosted.get(name).filter(|hosted| hosted.status.epoch == epoch);
+        hosted.is_some_and(|hosted| hosted.restart_reason == Some(PlacementReason::Requested))
+    }
+
+    /// Returns every member as a candidate for agents.
+    #[must_use]
+    pub fn candidates<'a>(&self, view: LocalView<'a>) -> Vec<PlacementCandidate<'a>> {
+        let candidate = |(node, role)| {
+            let is_local = node == self.me;
+            PlacementCandidate {
+                node,
+                role,
+                reachability: reachability(view, node),
+                cordoned: is_cordoned(view.gossip, node) || is_leaving(view, node),
+                agents: if is_local {
+                    saturating_u32(self.hosted.len())
+                } else {
+                    self.holders.count(node)
+                },
+                summary: summary_of(view.gossip, node),
+                name: name_of(view.gossip, node),
+                secrets: view.secret_rights(),
+                unmet: unmet_of(view.gossip, node),
+                is_retried: false,
+            }
+        };
+        view.roster.iter().map(candidate).collect()
+    }
+
+    /// Returns the inputs of decisions about agents.
+    #[must_use]
+    pub fn decision_inputs<'a>(
+        &'a self,
+        view: LocalView<'a>,
+        candidates: &'a [PlacementCandidate<'a>],
+    ) -> DecisionInputs<'a> {
+        let Self { me, holders, relations, partition, assignments, agent_leases, .. } = self;
+        DecisionInputs {
+            me: *me,
+            view,
+            candidates,
+            holders,
+            relations,
+            partition,
+            assignments,
+            agent_leases,
+        }
+    }
+
+    /// Returns the reachable voters of the Raft group.
+    #[must_use]
+    pub fn voters(&self) -> Voters {
+        self.agent_leases.voters()
+    }
+
+    /// Returns `true` if this node is about to leave.
+    #[must_use]
+    pub fn is_leaving(&self) -> bool {
+        self.leaving
+    }
+
+    /// Handles an internal event.
+    pub fn on_internal_event(
+        &mut self,
+        now: Now,
+        event: &InternalEvent,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) {
+        #[expect(
+            clippy::wildcard_enum_match_arm,
+            reason = "a service handles only the events that concern it"
+        )]
+        match event {
+            InternalEvent::RecordChanged(origin, key) => self.on_record(*origin, key, view, out),
+            InternalEvent::SharedChanged(SharedKey::Scheduling(_) | SharedKey::Freeze) => {
+                self.dirty.append(&mut self.waiting);
+            }
+            InternalEvent::SharedChanged(SharedKey::Secret(_) | SharedKey::SecretReaders(..)) => {
+                self.on_readers_change();
+            }
+            InternalEvent::SharedChanged(SharedKey::Portable(_)) => {
+                self.on_partition_change(now, view);
+            }
+            InternalEvent::MembersChanged => {
+                self.on_partition_change(now, view);
+                self.on_readers_change();
+            }
+            InternalEvent::SharedChanged(
+                SharedKey::Spec(name)
+                | SharedKey::SpecVersion(name, _)
+                | SharedKey::Update(name)
+                | SharedKey::UpdateFailure(name),
+            ) => self.on_spec(name, view, out),
+            InternalEvent::SharedChanged(SharedKey::UpdatePass(instance)) => {
+                self.on_pass(instance, view, out);
+            }
+            InternalEvent::SharedChanged(SharedKey::Intent(name) | SharedKey::Amendment(name)) => {
+                self.schedule_evaluation(name, view.gossip);
+            }
+            InternalEvent::SharedChanged(
+                SharedKey::Assignment(name) | SharedKey::Replacement(name),
+            ) => {
+                self.dirty.insert(name.clone());
+            }
+            InternalEvent::LivenessChanged(node, liveness) => {
+                self.partition.record_liveness(*node, *liveness, view);
+                self.on_liveness_change(now, *node, view);
+            }
+            InternalEvent::Synced(node) => self.on_synced(*node, view),
+            InternalEvent::Stalled => self.suspend_placements(now),
+            InternalEvent::Resumed => {
+                self.is_resuming = true;
+                self.agent_leases.invalidate();
+                self.stop_expiring_agents(now, out);
+            }
+            InternalEvent::Awake => {
+                self.is_resuming = false;
+                self.schedule_all_evaluations(view.gossip);
+            }
+            InternalEvent::ClaimLost { name, epoch, .. }
+            | InternalEvent::ArrivalCancelled(name, epoch) => {
+                self.on_claim_lost(now, name, *epoch, out);
+            }
+            InternalEvent::HandOff(name, epoch, step) => {
+                self.on_hand_off(now, name, *epoch, *step, out);
+            }
+            InternalEvent::Arrives(name, epoch, generation) => {
+                self.on_incoming_agent(now, name, *epoch, *generation, view, out);
+            }
+            InternalEvent::Arrived(name, epoch) => self.on_state_arrived(now, name, *epoch, out),
+            InternalEvent::AgentReleased(name) => self.stop(now, name, None, out),
+            _ => {}
+        }
+    }
+
+    /// Handles a comparison of digests with a member, whose records are then complete.
+    fn on_synced(&mut self, node: NodeId, view: LocalView<'_>) {
+        if view.membership.is_present(node) {
+            self.holders.end_return(node);
+        }
+        if self.settles_at.is_some() {
+            self.synced.insert(node);
+            self.settle_if_synced(view);
+        }
+    }
+
+    /// Marks the agents of a member for evaluation after it has come or gone.
+    fn on_liveness_change(&mut self, now: Now, node: NodeId, view: LocalView<'_>) {
+        for (name, _) in view.gossip.agents_of(node) {
+            self.schedule_related_evaluations(name, view.gossip);
+            self.dirty.insert(name.clone());
+        }
+        self.on_partition_change(now, view);
+        if self.settles_at.is_some() {
+            self.settle_if_synced(view);
+        }
+    }
+
+    /// Marks the agents for evaluation whose right to a secret may have changed.
+    fn on_readers_change(&mut self) {
+        self.dirty.append(&mut self.waiting);
+        let users = self.hosted.iter().filter(|(_, hosted)| !hosted.spec.secrets.is_empty());
+        self.dirty.extend(users.map(|(name, _)| name.clone()));
+    }
+
+    /// Evaluates changed agents, and restarts agents whose back-off has ended.
+    pub fn on_timeout(&mut self, now: Now, view: LocalView<'_>, out: &mut Outbox) {
+        if self.settles_at.is_some_and(|at| at <= now.at) {
+            self.on_settle_timeout(view);
+        }
+        if self.sweep_at <= now.at {
+            self.sweep_at = now.at + Self::SWEEP_INTERVAL;
+            self.holders.sweep(view);
+            self.forget_old_exits(now, out);
+            for hosted in self.hosted.values() {
+                proven_host::record(self.me, hosted, view, out);
+            }
+            self.offer_retries(view, out);
+            self.update_leases(view, out);
+            self.dirty.append(&mut self.waiting);
+        }
+        self.stop_expiring_agents(now, out);
+        self.stop_retired_instances(now, out);
+        let expired_services = self.finishing.extract_if(.., |_, until| *until <= now.at);
+        for (name, _) in expired_services.collect::<Vec<_>>() {
+            self.on_finished(now, &name, view, out);
+        }
+        while let Some((at, _)) = self.restart_timers.first()
+            && *at <= now.at
+            && self.is_settled()
+        {
+            if let Some((_, name)) = self.restart_timers.pop_first() {
+                self.on_restart_due(now, &name, out);
+            }
+        }
+        self.reconcile(now, view, out);
+        self.update_spares(view, out);
+    }
+
+    /// Returns the due time of [`Self::on_timeout`].
+    #[must_use]
+    pub fn next_timeout(&self, now: Now) -> Instant {
+        let lease_expiry = self.agent_leases.next_expiry(now.at);
+        let restart = self.restart_timers.first().map(|(at, _)| *at).filter(|_| self.is_settled());
+        let deadlines = restart.into_iter().chain(lease_expiry).chain(self.settles_at);
+        let deadlines = deadlines.chain(self.retired.values().filter_map(|former| former.stops_at));
+        deadlines
+            .chain(self.finishing.values().copied())
+            .fold(self.sweep_at + TIMER_SLACK, Instant::min)
+    }
+
+    /// Reconciles every changed agent on this node with its desired state.
+    pub fn reconcile(&mut self, now: Now, view: LocalView<'_>, out: &mut Outbox) {
+        if self.leaving || self.dirty.is_empty() {
+            return;
+        }
+        let mut candidates = self.candidates(view);
+        let own_index = candidates.iter().position(|candidate| candidate.node == self.me);
+        let may_place = self.may_place(view);
+        for name in std::mem::take(&mut self.dirty) {
+            let inputs = self.decision_inputs(view, &candidates);
+            let is_announcing =
+                self.start_failures.get(&name).is_some_and(FailedStart::is_announced);
+            let decision =
+                inputs.decide(&name, self.hosted.get(&name), may_place && !is_announcing);
+            self.execute(now, &name, decision, view.gossip, out);
+            if self.agent_leases.was_granted(&name) && !self.hosted.contains_key(&name) {
+                self.release(&name, out);
+            }
+            // The next decision must see the agents that this loop has started or removed.
+            if let Some(own_candidate) = own_index.and_then(|index| candidates.get_mut(index)) {
+                own_candidate.agents = saturating_u32(self.hosted.len());
+            }
+        }
+        self.tcp_ports.update(self.me, &self.hosted, &self.holders, view, out);
+    }
+
+    fn execute(
+        &mut self,
+        now: Now,
+        name: &Name,
+        decision: Decision,
+        gossip: &GossipState,
+        out: &mut Outbox,
+    ) {
+        match decision {
+            Decision::Nothing => self.assignments.remove(name),
+            Decision::Wait => {
+                self.waiting.insert(name.clone());
+            }
+            Decision::Stop => self.stop(now, name, None, out),
+            Decision::GiveUp(fault) => self.give_up(now, name, fault, out),
+            Decision::Restart => {
+                let Some(grace) = self.hosted.get(name).map(|hosted| hosted.spec.stop_grace())
+                else {
+                    return;
+                };
+                self.end_instance(now, name, Some(PlacementReason::Relation), grace, out);
+            }
+            Decision::Renew(replacement) => self.stop(now, name, replacement, out),
+            Decision::Update(step) => self.execute_update(now, name, step, out),
+            Decision::Finish => amend(gossip, name, |amendment| amendment.finished = true, out),
+            Decision::Start { spec, generations, reason } => {
+                self.start(now, spec, generations, reason, out);
+            }
+            Decision::Claim(spec) => {
+                self.waiting.insert(name.clone());
+                if !self.agent_leases.has_claim(name) {
+                    let claim = out.epoch(now);
+                    let lease = AgentLeases::lease(&spec);
+                    self.agent_leases.add_claim(&spec, claim);
+                    let lock = LockKey::agent(name.clone());
+                    out.effect(Effect::Claim { lock, claim, lease });
+                }
+            }
+            Decision::Assign { nodes, generation } => {
+                let index = usize::try_from(out.random_below(nodes.len() as u64)).unwrap_or(0);
+                let Some(node) = nodes.get(index).copied() else { return };
+                self.assignments.assign(name, node);
+                let value = SharedValue::Assignment(Arc::new(AgentAssignment { node, generation }));
+                out.write_shared(SharedKey::Assignment(name.clone()), value);
+                self.waiting.insert(name.clone());
+            }
+            Decision::Unassign => {
+                let key = SharedKey::Assignment(name.clone());
+                out.write_shared(key, SharedValue::Deleted);
+            }
+        }
+    }
+}
+
+/// Returns the published summary of a node.
+#[must_use]
+pub fn summary_of(gossip: &GossipState, node: NodeId) -> Option<&NodeSummary> {
+    let value = gossip.record_of(node, &NodeRecordKey::Summary)?;
+    if let NodeRecord::Summary(summary) = value { Some(summary) } else { None }
+}
+
+/// Returns the last known name of a node.
+///
+/// A summary is not stored on disk, so after a restart only the shared value names a member that is
+/// offline.
+#[must_use]
+pub fn name_of(gossip: &GossipState, node: NodeId) -> Option<&str> {
+    if let Some(summary) = summary_of(gossip, node) {
+        return Some(&summary.name);
+    }
+    let value = gossip.shared().get(&SharedKey::NodeName(node))?;
+    if let SharedValue::NodeName(name) = value { Some(name) } else { None }
+}
+
+/// Returns the reachability of a member.
+fn reachability(view: LocalView<'_>, node: NodeId) -> MemberReachability {
+    let membership = view.membership;
+    if membership.is_present(node) {
+        return if membership.is_resuming(node) {
+            MemberReachability::Resuming
+        } else {
+            MemberReachability::Present
+        };
+    }
+    if membership.state(node) == PeerState::Left {
+        MemberReachability::Left
+    } else if membership.is_awaited(view.now, node) {
+        MemberReachability::Awaited
+    } else {
+        MemberReachability::Away
+    }
+}
+
+/// Returns `true` if an operator cordoned the node.
+fn is_cordoned(gossip: &GossipState, node: NodeId) -> bool {
+    let value = gossip.shared().get(&SharedKey::Scheduling(node));
+    matches!(value, Some(SharedValue::Scheduling(scheduling)) if scheduling.cordoned)
+}
+
+fn saturating_u32(number: usize) -> u32 {
+    u32::try_from(number).unwrap_or(u32::MAX)
+}

@@ -1,0 +1,585 @@
+//! Instances of agents on this node: starts, stops and exits.
+
+use std::{ops::RangeInclusive, sync::Arc, time::Duration};
+
+use covey_cluster_logic::cluster_state::LeaseUpdate;
+use covey_types::{
+    DurationExt as _,
+    agent::{
+        AgentExit, AgentPhase, AgentSpec, AgentStatus, ExitConsequence, ExitReason, PartitionClass,
+        ProjectHealth, RestartPolicy, StackLease,
+    },
+    event::{EventKind, PlacementReason},
+    ids::{Epoch, Name},
+    lease::LockKey,
+    time::Now,
+};
+
+use super::retries::FailedStart;
+use crate::{
+    outbox::{Effect, HandOffStep, HostReport, InternalEvent, Outbox},
+    records::{NodeRecord, NodeRecordKey},
+    supervision::{
+        HostedAgent, LocalView, MigrationStage, Supervision, desired_state, needs_restart,
+    },
+};
+
+impl Supervision {
+    /// Delay between two attempts of a parked agent. With its jitter, a program that waits for a
+    /// network share runs at most 15 s after the share is mounted.
+    const PARKED_DELAY: Duration = Duration::from_secs(10);
+
+    /// Handles a report of the host about an agent.
+    pub fn on_host(
+        &mut self,
+        now: Now,
+        name: &Name,
+        epoch: Epoch,
+        report: HostReport,
+        out: &mut Outbox,
+    ) {
+        let hosted = self.hosted.get_mut(name).filter(|hosted| hosted.status.epoch == epoch);
+        let Some(hosted) = hosted else {
+            self.on_spare_report(name, epoch, &report, out);
+            return self.on_other_instance(now, name, epoch, report, out);
+        };
+        match report {
+            HostReport::Started if hosted.status.phase == AgentPhase::Starting => {
+                hosted.migration = MigrationStage::None;
+                hosted.running_since = Some(now.at);
+                set_phase(now, hosted, AgentPhase::Running, out);
+                out.internal_event(InternalEvent::AgentRunning(Arc::clone(&hosted.spec), epoch));
+                out.event(EventKind::AgentStarted { name: name.clone() });
+                self.clear_start_failures(|agent, _| agent == name, out);
+            }
+            HostReport::Started => {}
+            HostReport::Exited(exit) => {
+                hosted.status.service_fault = None;
+                hosted.status.needs_data_folder = false;
+                self.cancel_successor(name, out);
+                self.on_exit(now, name, exit, out);
+            }
+        }
+        self.dirty.insert(name.clone());
+    }
+
+    /// Handles the health of the services of a project. The trial of an update counts only the time
+    /// in which all services are ready.
+    pub(crate) fn on_project_health(
+        &mut self,
+        now: Now,
+        name: &Name,
+        epoch: Epoch,
+        health: ProjectHealth,
+        out: &mut Outbox,
+    ) {
+        let hosted = self.hosted.get_mut(name).filter(|hosted| hosted.status.epoch == epoch);
+        let Some(hosted) = hosted.filter(|hosted| hosted.status.phase.is_active()) else { return };
+        if health != ProjectHealth::Ready {
+            hosted.running_since = hosted.running_since.map(|_| now.at);
+        }
+        let needs_data_folder = health == ProjectHealth::NeedsDataFolder;
+        let fault = match health {
+            ProjectHealth::Failing(fault) => Some(fault),
+            ProjectHealth::Ready | ProjectHealth::Starting | ProjectHealth::NeedsDataFolder => None,
+        };
+        if fault != hosted.status.service_fault
+            || needs_data_folder != hosted.status.needs_data_folder
+        {
+            hosted.status.service_fault = fault;
+            hosted.status.needs_data_folder = needs_data_folder;
+            publish_status(name, Some(&hosted.status), out);
+            self.dirty.insert(name.clone());
+        }
+    }
+
+    fn on_exit(&mut self, now: Now, name: &Name, exit: AgentExit, out: &mut Outbox) {
+        let mut is_repetition = false;
+        if let ExitReason::CannotRun { error } = &exit.reason {
+            is_repetition =
+                self.start_failures.get(name).is_some_and(|last| last.is_retry_of(error));
+            self.publish_start_failure(now, name, error.clone(), out);
+        }
+        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        let epoch = hosted.status.epoch;
+        if hosted.migration == MigrationStage::Arriving {
+            let reason = format!("it did not start there: {}", exit.reason);
+            out.internal_event(InternalEvent::ArrivalFailed(name.clone(), epoch, reason));
+        }
+        out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
+        if hosted.migration != MigrationStage::None {
+            if let reason @ ExitReason::StopTimeout { .. } = exit.reason {
+                let name = name.clone();
+                let next_phase = AgentPhase::Stopping;
+                out.event(EventKind::AgentExited { name, reason, next: next_phase });
+            }
+            self.remove_hosted(name, out);
+            return self.report_all_stopped(out);
+        }
+        if hosted.status.phase == AgentPhase::Stopping {
+            let next = AgentPhase::Stopping;
+            out.event(EventKind::AgentExited { name: name.clone(), reason: exit.reason, next });
+            if let Some(reason) = hosted.restart_reason
+                && !self.leaving
+            {
+                self.start_instance(now, name, reason, out);
+            } else {
+                self.remove_hosted(name, out);
+            }
+            self.report_all_stopped(out);
+            return;
+        }
+        if matches!(exit.reason, ExitReason::CannotRun { .. }) {
+            let name = name.clone();
+            let reason = exit.reason;
+            self.remove_hosted(&name, out);
+            if !is_repetition {
+                out.event(EventKind::AgentExited { name, reason, next: AgentPhase::Failed });
+            }
+            return;
+        }
+        self.apply_restart_rule(now, name, exit, out);
+    }
+
+    /// Restarts, finishes or parks an agent that has exited without a request.
+    fn apply_restart_rule(&mut self, now: Now, name: &Name, exit: AgentExit, out: &mut Outbox) {
+        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        let mut rule = hosted.spec.restart;
+        // A stack that was stopped for a failed hand-off has not finished its work.
+        let was_stopped =
+            matches!(exit.reason, ExitReason::Stopped | ExitReason::StopTimeout { .. });
+        if was_stopped && hosted.spec.home_of_data().is_some() {
+            rule.policy = RestartPolicy::Permanent;
+        }
+
+        let AgentStatus { exit_times, .. } = &mut hosted.status;
+        let consequence = ExitConsequence::from_exit(exit_times, now.wall, &rule, &exit);
+        let (next_phase, delay) = match consequence {
+            ExitConsequence::Restart(delay) => {
+                hosted.status.restarts += 1;
+                (AgentPhase::BackingOff, Some(delay))
+            }
+            ExitConsequence::Finish => (AgentPhase::Finished, None),
+            ExitConsequence::Park => {
+                let delay = hosted.spec.retries_after_failure().then_some(Self::PARKED_DELAY);
+                (AgentPhase::Failed, delay)
+            }
+        };
+        // After a manual restart, the timer of an earlier exit may remain.
+        self.restart_timers.retain(|(_, agent)| agent != name);
+        if let Some(delay) = delay {
+            self.restart_timers.insert((now.at + with_jitter(delay, out), name.clone()));
+        }
+        out.event(EventKind::AgentExited {
+            name: name.clone(),
+            reason: exit.reason.clone(),
+            next: next_phase,
+        });
+        if consequence != ExitConsequence::Finish {
+            hosted.status.crash_epoch = out.epoch(now);
+            hosted.crashes = hosted.crashes.saturating_add(u32::from(!exit.handling));
+        }
+        hosted.status.last_exit = Some(exit);
+        hosted.status.last_exit_at = Some(now.wall);
+        set_phase(now, hosted, next_phase, out);
+    }
+
+    /// Handles the end of the delay after an exit.
+    pub(super) fn on_restart_due(&mut self, now: Now, name: &Name, out: &mut Outbox) {
+        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        if hosted.status.phase == AgentPhase::BackingOff {
+            self.start_instance(now, name, PlacementReason::Restart, out);
+        } else if hosted.status.phase == AgentPhase::Failed {
+            // Fills the exit history, so that the next exit parks the agent again unless the
+            // instance outlives the window of the restart rule.
+            hosted.status.exit_times.fill(now.wall);
+            hosted.status.restarts = hosted.status.restarts.saturating_add(1);
+            // The conditions for running, such as a majority, are not checked for a parked agent.
+            // The agent therefore passes through `BackingOff`, where `reconcile` checks them before
+            // the start.
+            set_phase(now, hosted, AgentPhase::BackingOff, out);
+            let wait = Duration::from_millis(hosted.spec.restart.backoff_ms);
+            self.restart_timers.insert((now.at + wait, name.clone()));
+            self.dirty.insert(name.clone());
+        }
+    }
+
+    /// Forgets the exits of the agents that have recovered, so that no later instance inherits them.
+    pub(super) fn forget_old_exits(&mut self, now: Now, out: &mut Outbox) {
+        for (name, hosted) in &mut self.hosted {
+            let window = Duration::from_millis(hosted.spec.restart.window_ms);
+            let has_recovered = hosted.has_run_for(window.max(HostedAgent::RECOVERY_TIME), now.at);
+            if has_recovered && !hosted.status.exit_times.is_empty() {
+                hosted.status.exit_times.clear();
+                hosted.crashes = 0;
+                publish_status(name, Some(&hosted.status), out);
+            }
+        }
+    }
+
+    /// Returns the longest stop timeout of the agents on this node.
+    #[must_use]
+    pub fn longest_stop_grace(&self) -> Duration {
+        self.hosted.values().map(|hosted| hosted.spec.stop_grace()).max().unwrap_or_default()
+    }
+
+    pub(super) fn on_claim_lost(&mut self, now: Now, name: &Name, epoch: Epoch, out: &mut Outbox) {
+        let hosted = self.hosted.get(name).filter(|hosted| hosted.status.epoch == epoch);
+        let Some(hosted) = hosted else { return };
+        if hosted.migration == MigrationStage::Sent {
+            self.retire(now, name, out);
+        } else {
+            self.stop(now, name, None, out);
+        }
+    }
+
+    /// Handles the end of `FINISH_TIME`: stops a replaced service, or keeps it running if the
+    /// replacement was lost meanwhile.
+    pub(super) fn on_finished(
+        &mut self,
+        now: Now,
+        name: &Name,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) {
+        let Some(hosted) = self.hosted.get(name) else { return };
+        let epoch = hosted.status.epoch;
+        // A replacement that restarts for an update is not lost.
+        let is_outdated = desired_state(view.gossip, name)
+            .is_some_and(|desired| needs_restart(&hosted.spec, &desired.instance_spec()));
+
+        if !is_outdated && self.holder(name, view).is_some_and(|(node, _)| node == self.me) {
+            out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Fails));
+        } else {
+            self.stop(now, name, None, out);
+        }
+    }
+
+    /// Stops an instance whose agent runs on a remote node now. A service first finishes its
+    /// requests.
+    fn retire(&mut self, now: Now, name: &Name, out: &mut Outbox) {
+        if self.hosted.get(name).is_some_and(|hosted| hosted.spec.may_overlap()) {
+            self.finishing.entry(name.clone()).or_insert(now.at + Self::FINISH_TIME);
+        } else {
+            self.stop(now, name, None, out);
+        }
+    }
+
+    /// Adds an agent to this node and starts it.
+    pub(super) fn start(
+        &mut self,
+        now: Now,
+        spec: Arc<AgentSpec>,
+        generations: RangeInclusive<u64>,
+        reason: PlacementReason,
+        out: &mut Outbox,
+    ) {
+        if self.spares.contains(&spec.name) {
+            return self.take_over_by_spare(now, &spec, &generations, reason, out);
+        }
+        // The loss of its node counts as an exit of the previous instance.
+        let crash_epoch =
+            if reason == PlacementReason::NodeDown { out.epoch(now) } else { Epoch(0) };
+        let name = spec.name.clone();
+        let status = AgentStatus {
+            crash_epoch,
+            ..self.initial_status(now, &name, &generations, AgentPhase::Starting)
+        };
+        self.hosted.insert(name.clone(), HostedAgent::new(spec, status, MigrationStage::None));
+        self.start_instance(now, &name, reason, out);
+    }
+
+    /// Returns the initial status of an agent. It inherits the restart history from previous nodes
+    /// if that history belongs to one of `generations`.
+    pub(super) fn initial_status(
+        &self,
+        now: Now,
+        name: &Name,
+        generations: &RangeInclusive<u64>,
+        phase: AgentPhase,
+    ) -> AgentStatus {
+        let ended_status = self
+            .ended_agents
+            .get(name)
+            .filter(|ended_status| generations.contains(&ended_status.generation));
+        AgentStatus {
+            epoch: Epoch(0),
+            generation: *generations.end(),
+            phase,
+            since: now.wall,
+            restarts: ended_status.map_or(0, |ended_status| ended_status.restarts),
+            exit_times: ended_status
+                .map(|ended_status| ended_status.exit_times.clone())
+                .unwrap_or_default(),
+            crash_epoch: Epoch(0),
+            last_exit: ended_status.and_then(|ended_status| ended_status.last_exit.clone()),
+            last_exit_at: ended_status.and_then(|ended_status| ended_status.last_exit_at),
+            service_fault: None,
+            needs_data_folder: false,
+            lease: StackLease::Unlimited,
+        }
+    }
+
+    /// Starts the next instance of a hosted agent.
+    pub(super) fn start_instance(
+        &mut self,
+        now: Now,
+        name: &Name,
+        reason: PlacementReason,
+        out: &mut Outbox,
+    ) {
+        let token = self.agent_leases.token(name, now.at);
+        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        if hosted.spec.class == PartitionClass::Exclusive && token.is_none() {
+            return self.remove_hosted(name, out);
+        }
+        hosted.restart_reason = None;
+        hosted.status.epoch = out.epoch(now);
+        if !self.start_failures.get(name).is_some_and(FailedStart::is_offered) {
+            out.event(EventKind::AgentPlaced { name: name.clone(), reason });
+        }
+        let epoch = hosted.status.epoch;
+        self.tcp_ports.close(&hosted.spec, out);
+        out.effect(Effect::StartAgent { spec: Arc::clone(&hosted.spec), epoch, token });
+        set_phase(now, hosted, AgentPhase::Starting, out);
+        if hosted.spec.data.is_some() {
+            out.internal_event(InternalEvent::AgentAwaitsData(Arc::clone(&hosted.spec), epoch));
+        } else if hosted.spec.keeps_state() {
+            out.internal_event(InternalEvent::AgentAwaitsState(name.clone(), epoch));
+        }
+    }
+
+    /// Stops an agent of this node; `replacement` contains the specification and generation of a new
+    /// instance to start here.
+    pub(super) fn stop(
+        &mut self,
+        now: Now,
+        name: &Name,
+        replacement: Option<(Arc<AgentSpec>, u64)>,
+        out: &mut Outbox,
+    ) {
+        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        let restart_reason = replacement.is_some().then_some(PlacementReason::Requested);
+        let grace = hosted.spec.stop_grace();
+        if let Some((spec, generation)) = replacement {
+            hosted.spec = spec;
+            hosted.status.generation = generation;
+            hosted.status.restarts = 0;
+            hosted.crashes = 0;
+            hosted.status.exit_times.clear();
+        }
+        self.end_instance(now, name, restart_reason, grace, out);
+    }
+
+    /// Ends the instance of an agent on this node; `restart_reason` is the reason for a new instance to
+    /// start here.
+    pub(super) fn end_instance(
+        &mut self,
+        now: Now,
+        name: &Name,
+        restart_reason: Option<PlacementReason>,
+        grace: Duration,
+        out: &mut Outbox,
+    ) {
+        self.cancel_successor(name, out);
+        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        hosted.restart_reason = restart_reason;
+        match (hosted.status.phase, restart_reason) {
+            (AgentPhase::Arriving, _) => {
+                let epoch = hosted.status.epoch;
+                out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
+                out.effect(Effect::StopAgent { name: name.clone(), epoch, grace });
+            }
+            (AgentPhase::Starting | AgentPhase::Running | AgentPhase::Migrating, _) => {
+                let epoch = hosted.status.epoch;
+                out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
+                let name = name.clone();
+                let is_update = restart_reason == Some(PlacementReason::Update);
+                out.effect(if is_update && hosted.spec.outlives_node() {
+                    Effect::DetachAgent { name, epoch, grace }
+                } else {
+                    Effect::StopAgent { name, epoch, grace }
+                });
+                set_phase(now, hosted, AgentPhase::Stopping, out);
+            }
+            (AgentPhase::Stopping, _) => {}
+            (AgentPhase::BackingOff | AgentPhase::Finished | AgentPhase::Failed, Some(reason)) => {
+                self.start_instance(now, name, reason, out);
+            }
+            (AgentPhase::BackingOff | AgentPhase::Finished | AgentPhase::Failed, None) => {
+                self.remove_hosted(name, out);
+                self.report_all_stopped(out);
+            }
+        }
+    }
+
+    /// Handles the update of a lease on an exclusive agent.
+    pub(crate) fn on_lease_update(
+        &mut self,
+        now: Now,
+        name: &Name,
+        claim: Epoch,
+        lease_update: LeaseUpdate,
+        out: &mut Outbox,
+    ) {
+        if !self.agent_leases.on_lease_update(name, claim, lease_update) {
+            return;
+        }
+        match lease_update {
+            LeaseUpdate::Lost { .. } if self.hosted.contains_key(name) => {
+                self.stop_without_lease(now, name, out);
+            }
+            LeaseUpdate::Granted { .. } if self.leaving && !self.hosted.contains_key(name) => {
+                self.release(name, out);
+            }
+            // The next sweep requests the lease again.
+            LeaseUpdate::Lost { .. } => {}
+            LeaseUpdate::Granted { .. } => {
+                self.dirty.insert(name.clone());
+            }
+        }
+    }
+
+    /// Stops the agents whose leases are about to expire (S8).
+    pub(super) fn stop_expiring_agents(&mut self, now: Now, out: &mut Outbox) {
+        for name in self.agent_leases.expired(now.at).cloned().collect::<Vec<_>>() {
+            self.stop_without_lease(now, &name, out);
+        }
+    }
+
+    fn stop_without_lease(&mut self, now: Now, name: &Name, out: &mut Outbox) {
+        let live_phases = [
+            AgentPhase::Starting,
+            AgentPhase::Running,
+            AgentPhase::Migrating,
+            AgentPhase::BackingOff,
+        ];
+        if self.hosted.get(name).is_some_and(|hosted| live_phases.contains(&hosted.status.phase)) {
+            self.stop(now, name, None, out);
+        }
+        self.dirty.insert(name.clone());
+    }
+
+    /// Removes an ended agent from this node.
+    fn remove_hosted(&mut self, name: &Name, out: &mut Outbox) {
+        self.hosted.remove(name);
+        self.finishing.remove(name);
+        self.dirty.insert(name.clone());
+        publish_status(name, None, out);
+        self.release(name, out);
+    }
+
+    /// Releases the lease of an exclusive agent, so that a different node may run the agent.
+    pub(super) fn release(&mut self, name: &Name, out: &mut Outbox) {
+        if let Some(claim) = self.agent_leases.release(name) {
+            out.effect(Effect::Release { lock: LockKey::agent(name.clone()), claim });
+        }
+    }
+
+    /// Starts no further agents, and reports when the last agent has stopped.
+    pub fn leave(&mut self, out: &mut Outbox) {
+        self.leaving = true;
+        self.report_all_stopped(out);
+    }
+
+    /// Handles a stage of an agent's hand-off to a remote node.
+    pub(super) fn on_hand_off(
+        &mut self,
+        now: Now,
+        name: &Name,
+        epoch: Epoch,
+        step: HandOffStep,
+        out: &mut Outbox,
+    ) {
+        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        if hosted.status.epoch != epoch {
+            return;
+        }
+        match (step, hosted.status.phase) {
+            (HandOffStep::Begins, AgentPhase::Running) => {
+                set_phase(now, hosted, AgentPhase::Migrating, out);
+                self.cancel_successor(name, out);
+            }
+            (HandOffStep::Sent, AgentPhase::Migrating) => hosted.migration = MigrationStage::Sent,
+            (HandOffStep::Fails, AgentPhase::Migrating) => {
+                hosted.migration = MigrationStage::None;
+                set_phase(now, hosted, AgentPhase::Running, out);
+            }
+            (HandOffStep::Done, _) => self.retire(now, name, out),
+            (HandOffStep::Begins | HandOffStep::Sent | HandOffStep::Fails, _) => {}
+        }
+    }
+
+    /// Prepares an instance for an agent that moves to this node.
+    pub(super) fn on_incoming_agent(
+        &mut self,
+        now: Now,
+        name: &Name,
+        epoch: Epoch,
+        generation: u64,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) {
+        let desired = desired_state(view.gossip, name);
+        let is_here = self.hosted.contains_key(name) || self.spares.contains(name);
+        let (Some(desired_agent), false) = (desired, is_here) else {
+            out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
+            return;
+        };
+        let spec = desired_agent.instance_spec();
+        let status = AgentStatus {
+            epoch,
+            ..self.initial_status(now, name, &(generation..=generation), AgentPhase::Arriving)
+        };
+        self.tcp_ports.close(&spec, out);
+        out.effect(Effect::StartAgent { spec: Arc::clone(&spec), epoch, token: None });
+        let hosted = HostedAgent::new(spec, status, MigrationStage::Arriving);
+        publish_status(name, Some(&hosted.status), out);
+        self.hosted.insert(name.clone(), hosted);
+    }
+
+    /// Handles the arrival of the state that an instance waits for.
+    pub(super) fn on_state_arrived(
+        &mut self,
+        now: Now,
+        name: &Name,
+        epoch: Epoch,
+        out: &mut Outbox,
+    ) {
+        let awaits_state = |hosted: &&mut HostedAgent| {
+            hosted.status.epoch == epoch && hosted.status.phase == AgentPhase::Arriving
+        };
+        let Some(hosted) = self.hosted.get_mut(name).filter(awaits_state) else { return };
+        set_phase(now, hosted, AgentPhase::Starting, out);
+        // An instance without a state to restore has started already.
+        if !hosted.spec.hands_over_state() {
+            self.on_host(now, name, epoch, HostReport::Started, out);
+        }
+    }
+
+    pub(super) fn report_all_stopped(&self, out: &mut Outbox) {
+        let is_kept = |name| self.stacks.kept.contains(name);
+        if self.leaving && self.hosted.keys().all(is_kept) && self.retired.is_empty() {
+            out.internal_event(InternalEvent::AllStopped);
+        }
+    }
+}
+
+/// Varies a delay by up to a quarter in either direction, so that agents that failed together do
+/// not restart together.
+fn with_jitter(wait: Duration, out: &mut Outbox) -> Duration {
+    let micros = wait.saturating_micros();
+    let jitter = out.random_below(micros / 2 + 1);
+    Duration::from_micros((micros - micros / 4).saturating_add(jitter))
+}
+
+pub(super) fn set_phase(now: Now, hosted: &mut HostedAgent, phase: AgentPhase, out: &mut Outbox) {
+    hosted.status.phase = phase;
+    hosted.status.since = now.wall;
+    publish_status(&hosted.spec.name, Some(&hosted.status), out);
+}
+
+pub(super) fn publish_status(name: &Name, status: Option<&AgentStatus>, out: &mut Outbox) {
+    let value = status.map(|status| NodeRecord::Agent(Arc::new(status.clone())));
+    out.publish_record(NodeRecordKey::Agent(name.clone()), value);
+}

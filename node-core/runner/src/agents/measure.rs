@@ -1,0 +1,96 @@
+//! Metrics of the agents on this node.
+
+use std::collections::BTreeMap;
+
+use covey_node_logic::monitor::Histogram;
+use covey_types::{
+    Epoch, Name,
+    agent::{AgentKind, ProjectHealth, ServiceStatus},
+};
+
+use super::Host;
+use crate::{job::JobMeasure, methods::MethodMeasure, runtime::instance::Instance};
+
+/// Metrics of one instance; `None` for values that cannot be measured.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AgentMeasure {
+    pub name: Name,
+    pub epoch: Epoch,
+    pub kind: AgentKind,
+    /// `true` if calls can reach the agent: as messages, or as calls of MCP tools.
+    pub accepts_calls: bool,
+    /// Number of messages in the mailbox or in progress, and the capacity of the mailbox.
+    pub mailbox: (u32, u32),
+    /// Calls to the instance, failures included.
+    pub calls: u64,
+    /// Failed calls: answered with an error, timed out, or unanswered.
+    pub failed: u64,
+    /// Unexpected exits of the agent on this node since the node started.
+    pub crashes: u64,
+    /// CPU time of its processes, in microseconds per second.
+    pub cpu_us_per_s: Option<u64>,
+    /// Resident memory of its processes, in KiB.
+    pub memory_kib: Option<u64>,
+    /// Latencies of responses since the last measurement; `None` if not requested or without
+    /// responses.
+    pub latency: Option<Histogram>,
+}
+
+impl Host {
+    /// Measures every agent on this node. If `with_latency` is set, also returns and resets the
+    /// latencies that were recorded since the last such call.
+    #[must_use]
+    pub fn measure(&self, with_latency: bool) -> Vec<AgentMeasure> {
+        let measure_instance = |instance: &Instance| {
+            let (calls, failed) = instance.meter.counts();
+            AgentMeasure {
+                name: instance.name.clone(),
+                epoch: instance.epoch,
+                kind: instance.kind,
+                accepts_calls: !instance.accepts_no_messages || instance.kind == AgentKind::Mcp,
+                mailbox: (instance.pending_messages(), instance.limits.mailbox),
+                calls,
+                failed,
+                crashes: self.inner.exits.count(&instance.name),
+                cpu_us_per_s: instance.meter.cpu_us_per_s(),
+                memory_kib: instance.meter.memory_kib(),
+                latency: with_latency.then(|| instance.meter.take_latency()).flatten(),
+            }
+        };
+        self.table.all().iter().map(|agent| measure_instance(&agent.instance)).collect()
+    }
+
+    /// Returns the usage of the jobs on this node since the last call, by name. Blocks to read the
+    /// process table while jobs run.
+    #[must_use]
+    pub fn measure_jobs(&self) -> BTreeMap<Name, JobMeasure> {
+        self.inner.programs.job_meter.measure()
+    }
+
+    /// Returns the calls of each method of an agent on this node; empty if this node does not run
+    /// the agent.
+    #[must_use]
+    pub fn methods(&self, name: &Name) -> Vec<MethodMeasure> {
+        self.table.latest(name).map(|agent| agent.instance.meter.methods.all()).unwrap_or_default()
+    }
+
+    /// Returns the health of each instance of a project on this node that is past its preparation.
+    #[must_use]
+    pub fn project_health(&self) -> Vec<(Name, Epoch, ProjectHealth)> {
+        let instances = self.table.all();
+        let health = Instance::project_health;
+        instances
+            .iter()
+            .map(|agent| &agent.instance)
+            .filter_map(|instance| Some((instance.name.clone(), instance.epoch, health(instance)?)))
+            .collect()
+    }
+
+    /// Returns the status of each service of a project on this node; empty until its containers
+    /// exist, and for other agents.
+    #[must_use]
+    pub fn services(&self, name: &Name) -> BTreeMap<String, ServiceStatus> {
+        let agent = self.table.latest(name);
+        agent.and_then(|agent| Some(agent.instance.project()?.statuses())).unwrap_or_default()
+    }
+}

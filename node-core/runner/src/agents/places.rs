@@ -1,0 +1,221 @@
+//! Data that stays where it is on this computer, and access to files that the node's user cannot read.
+//!
+//! These methods have the rights of the container engine. The caller checks who asks.
+
+use std::{collections::BTreeMap, io, path::Path, sync::Arc};
+
+use covey_blobs::{CopyProgress, PathProbe};
+use covey_types::{
+    Name,
+    agent::{DataOperation, DataOutcome, DataSetId, Project},
+};
+
+use super::Host;
+use crate::runtime::{
+    container::places::{check_volume_links, volume_folders},
+    folders::{GrantNeed, PlaceGrant},
+};
+
+impl Host {
+    /// Lets the stack `name` keep the data mounts of `project` where they are: its bind mounts, and
+    /// the volumes that the engine has already. Creates missing folders, as Compose does.
+    ///
+    /// The grants are durable, and add to earlier ones. The next start with these mounts takes them
+    /// in, and snapshots their files before any container runs.
+    ///
+    /// # Errors
+    ///
+    /// A mount cannot be data, or an earlier place or its disk is missing. Nothing is granted.
+    pub async fn grant(&self, name: &Name, project: &Project) -> io::Result<()> {
+        let volumes = volume_folders(project).await?;
+        let (name, project) = (name.clone(), project.clone());
+        self.inner.on_disk(move |folders| folders.grant(&name, &project, &volumes)).await
+    }
+
+    /// Returns the sources of `project` for which [`Self::grant`] would permit more than now.
+    ///
+    /// # Errors
+    ///
+    /// The disk of the node failed.
+    pub async fn grant_needs(
+        &self,
+        name: &Name,
+        project: &Project,
+    ) -> io::Result<BTreeMap<String, GrantNeed>> {
+        let volumes = volume_folders(project).await.unwrap_or_default();
+        let (name, project) = (name.clone(), project.clone());
+        self.inner.on_disk(move |folders| folders.grant_needs(&name, &project, &volumes)).await
+    }
+
+    /// Returns the agents with grants that no start has taken in.
+    pub async fn agents_with_offers(&self) -> Vec<Name> {
+        self.inner.on_disk(|folders| Ok(folders.agents_with_offers())).await.unwrap_or_default()
+    }
+
+    /// Limits the grants that no start has taken in to the data `set`, and to the use in `project`.
+    ///
+    /// # Errors
+    ///
+    /// The disk of the node failed.
+    pub async fn narrow_offers(
+        &self,
+        name: &Name,
+        set: DataSetId,
+        project: Project,
+    ) -> io::Result<()> {
+        let name = name.clone();
+        self.inner.on_disk(move |folders| folders.narrow_offers(&name, set, &project)).await
+    }
+
+    /// Checks that the bind mounts of `project` have the data of the stack, or get it at its start.
+    ///
+    /// # Errors
+    ///
+    /// The stack uses a copy in the node's own folder, as after an import.
+    pub async fn check_in_place(&self, name: &Name, project: &Project) -> io::Result<()> {
+        let (name, project) = (name.clone(), project.clone());
+        self.inner.on_disk(move |folders| folders.check_in_place(&name, &project)).await
+    }
+
+    /// Prepares an update to `project` after a person has moved or deleted a folder that only the
+    /// former version mounts. No update begins while snapshots fail for lack of that folder.
+    ///
+    /// # Errors
+    ///
+    /// The engine or the disk of the node failed.
+    pub async fn drop_missing_places(&self, name: &Name, project: &Project) -> io::Result<()> {
+        let (agent, project) = (name.clone(), project.clone());
+        let has_dropped = self
+            .inner
+            .on_disk(move |folders| folders.drop_missing_places(&agent, &project))
+            .await?;
+        let Some(folder) = self.catalog(name).folder.clone().filter(|_| has_dropped) else {
+            return Ok(());
+        };
+
+        if self.table.latest(name).is_some() {
+            let _reported = self.snapshot_now(name).await;
+        } else {
+            self.operate_on_data(name.clone(), DataOperation::Close(folder.holder)).await;
+        }
+        Ok(())
+    }
+
+    /// Withdraws the grants that no start has taken in. Deletes none of their files.
+    ///
+    /// # Errors
+    ///
+    /// The disk of the node failed.
+    pub async fn revoke(&self, name: &Name) -> io::Result<()> {
+        let name = name.clone();
+        self.inner.on_disk(move |folders| folders.revoke(&name)).await
+    }
+
+    /// Returns the grants that the data folder of an agent uses.
+    #[must_use]
+    pub fn grants(&self, name: &Name) -> Vec<PlaceGrant> {
+        self.inner.programs.folders.grants(name).unwrap_or_default()
+    }
+
+    /// Returns the [grants](Self::grants) of all agents that have any.
+    #[must_use]
+    pub fn all_grants(&self) -> BTreeMap<Name, Vec<PlaceGrant>> {
+        let all = self.catalogs().into_iter().map(|(name, _)| (name.clone(), self.grants(&name)));
+        all.filter(|(_, grants)| !grants.is_empty()).collect()
+    }
+
+    /// Stores the files of new grants while they are in use, to shorten the first snapshot.
+    ///
+    /// # Errors
+    ///
+    /// The files cannot be read or do not fit, or the copy was cancelled.
+    pub async fn precopy(&self, name: &Name, progress: Arc<CopyProgress>) -> io::Result<()> {
+        let name = name.clone();
+        self.inner.on_disk(move |folders| folders.precopy(&name, &progress)).await
+    }
+
+    /// Writes the newest data of a stopped stack to its places, and to newly granted empty ones.
+    /// Emits [`HostEvent::Data`](crate::HostEvent::Data).
+    ///
+    /// # Errors
+    ///
+    /// The places may lack data of the stack. No file is lost.
+    pub async fn write_back(&self, name: &Name) -> io::Result<()> {
+        let host = &self.inner;
+        let start = host.programs.agent_api.newest_data(name.clone()).await;
+        let start = start.or_else(|| self.catalog(name).successor_start());
+        let Some(start) = start else {
+            let is_unknown = host.programs.folders.has_grants(name);
+            return if is_unknown {
+                Err(io::Error::other("its last snapshot is missing"))
+            } else {
+                Ok(())
+            };
+        };
+        if let Some(snapshot) = &start.snapshot {
+            let result = host.store_snapshot(name, snapshot, &start.sources).await;
+            result.map_err(|error| io::Error::other(error.to_string()))?;
+        }
+
+        let agent = name.clone();
+        let result = host.on_disk(move |folders| folders.write_back(&agent, &start)).await;
+        host.report_data(name, DataOutcome::Done).await;
+        result
+    }
+
+    /// Describes an absolute path, and counts up to `max_files` entries below it.
+    ///
+    /// # Errors
+    ///
+    /// Neither the node nor its engine can read the path. A missing path is no error.
+    pub async fn probe_path(&self, path: &Path, max_files: u64) -> io::Result<PathProbe> {
+        let path = path.to_owned();
+        self.inner
+            .on_disk(move |folders| folders.reach(|files| files.probe(&path, max_files)))
+            .await
+    }
+
+    /// Reads a file of up to 1 MiB.
+    ///
+    /// # Errors
+    ///
+    /// `NotFound` unless a regular file is at the path, `InvalidData` if a link leads out of a
+    /// writable place, and other I/O errors.
+    pub async fn read_path(&self, path: &Path) -> io::Result<Vec<u8>> {
+        let path = path.to_owned();
+        self.inner.on_disk(move |folders| folders.read_path(&path)).await
+    }
+
+    /// Checks that no link of a snapshot, a container or another user redirects a write to `path`,
+    /// which is a file of the stack in `folder`.
+    ///
+    /// # Errors
+    ///
+    /// `InvalidData` if there is such a link, and other I/O errors.
+    pub async fn check_links(&self, folder: &Path, path: &Path) -> io::Result<()> {
+        let (folder, path) = (folder.to_owned(), path.to_owned());
+        self.inner.on_disk(move |folders| folders.writable_path(&folder, &path).map(drop)).await
+    }
+
+    /// Checks that Compose would mount the planned folders of `project`.
+    ///
+    /// # Errors
+    ///
+    /// A snapshot or a container has put a link in place of one.
+    pub async fn check_mount_links(&self, project: &Project) -> io::Result<()> {
+        check_volume_links(&self.inner.programs.folders, project).await?;
+
+        let project = project.clone();
+        self.inner.on_disk(move |folders| folders.check_mount_links(&project)).await
+    }
+
+    /// Overwrites a file, which keeps its inode and its owner, or creates one.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors, also for a symbolic link. The file may be partly written.
+    pub async fn write_path(&self, folder: &Path, path: &Path, bytes: Vec<u8>) -> io::Result<()> {
+        let (folder, path) = (folder.to_owned(), path.to_owned());
+        self.inner.on_disk(move |folders| folders.write_path(&folder, &path, &bytes)).await
+    }
+}

@@ -1,0 +1,56 @@
+//! Configuration of a host.
+
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use covey_blobs::ContentStore;
+use covey_types::{NodeId, Wall};
+
+use crate::{guard::GuardProgram, node_api::NodeApi};
+
+/// Configuration of a host.
+#[derive(Clone, Debug)]
+pub struct HostConfig {
+    /// Data folder of the node; see [`Self::HOME_VARIABLE`].
+    pub home: PathBuf,
+    /// Parent folder of the agents' working folders; holds nothing else.
+    pub work_dir: PathBuf,
+    /// Folder of the agents' logs; holds nothing else.
+    pub log_dir: PathBuf,
+    /// Parent folder of the agents' data folders; holds nothing else.
+    pub data_dir: PathBuf,
+    /// Store of the snapshots of data folders.
+    pub content: ContentStore,
+    pub guard: GuardProgram,
+    /// Id of this node, which is passed to agents.
+    pub node: NodeId,
+    /// Answers requests of agents to their node.
+    pub agent_api: Arc<dyn NodeApi>,
+    /// Reads the wall clock, for timestamps of log lines.
+    pub wall: fn() -> Wall,
+}
+
+impl HostConfig {
+    /// Environment variable with the data folder of the node. The `covey` command uses it to find
+    /// the node when an agent runs that command.
+    pub const HOME_VARIABLE: &str = "COVEY_HOME";
+    /// Environment variable with the access token of a program, which the `covey` command prefers
+    /// to the token of the node.
+    pub const TOKEN_VARIABLE: &str = "COVEY_ACCESS_TOKEN";
+
+    /// Returns the folder of the files that a node with the data folder `home` writes for its
+    /// programs. These files contain no secrets.
+    #[must_use]
+    pub fn public_folder(home: &Path) -> PathBuf {
+        home.join("public")
+    }
+
+    /// Returns the file with the URL of the control interface, for programs. The file is missing
+    /// from the start of the host until the interface is open.
+    #[must_use]
+    pub fn address_file(home: &Path) -> PathBuf {
+        Self::public_folder(home).join("address")
+    }
+}

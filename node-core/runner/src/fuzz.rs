@@ -1,0 +1,69 @@
+//! Output of programs, of MCP servers and of `nvidia-smi` under fuzzing.
+
+use covey_simulator::fuzz::{Parser, consume, must, seeds_of};
+use futures::FutureExt as _;
+
+use crate::{
+    runtime::{
+        lines::Lines,
+        mcp::{http::ResponseMessages, oauth::challenge_parameter},
+        message,
+    },
+    sampler::gpu,
+};
+
+/// Parsers of this crate.
+pub const PARSERS: &[Parser] = &[
+    Parser::new("program-output", check_output, || seeds_of(OUTPUTS)),
+    Parser::new("event-stream", check_stream, || {
+        seeds_of(&[": hello\r\n\r\nevent: message\r\ndata: {\"a\":\r\ndata: 1}\n\n"])
+    }),
+    Parser::new("www-authenticate", check_challenge, || {
+        seeds_of(&[r#"Bearer realm=a, scope="read write""#])
+    }),
+    Parser::new("nvidia-smi", check_gpus, || seeds_of(&["0, RTX 3060, 41, 512, 12288, [N/A]\n"])),
+];
+
+/// Limit of a line in bytes; short, so that inputs exceed it.
+const MAX_LINE_LEN: usize = 256;
+
+const OUTPUTS: &[&str] = &[
+    r#"{"jsonrpc":"2.0","id":1,"result":{"a":1}}{"id":2.0,"error":{"code":-1,"message":"a"}}"#,
+    r#"{"id":"a","method":"call","params":[1]}"#,
+    "plain text\r\n{\"method\":\"log\",\"params\":{\"message\":\"a\"}}\n",
+];
+
+fn check_output(bytes: &[u8]) {
+    let mut lines = Lines::new(bytes, MAX_LINE_LEN);
+    // Reading from memory never waits.
+    while let Some(Ok(Some(line))) = lines.next().now_or_never() {
+        assert!(line.bytes.len() <= MAX_LINE_LEN);
+        consume(message::parse(&line));
+    }
+}
+
+/// Checks that the messages of a stream do not depend on the sizes of its packets.
+fn check_stream(bytes: &[u8]) {
+    let decode = |packet_len: usize| {
+        let mut decoder = ResponseMessages::default();
+        decoder.is_stream = true;
+        bytes.chunks(packet_len).flat_map(|packet| must(decoder.add(packet))).collect::<Vec<_>>()
+    };
+    assert_eq!(decode(1), decode(bytes.len() + 1));
+}
+
+fn check_challenge(bytes: &[u8]) {
+    consume(challenge_parameter(&String::from_utf8_lossy(bytes), "scope"));
+}
+
+fn check_gpus(bytes: &[u8]) {
+    consume(gpu::parse_nvidia(&String::from_utf8_lossy(bytes)));
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn corpus_passes() {
+        covey_simulator::fuzz::replay(super::PARSERS);
+    }
+}

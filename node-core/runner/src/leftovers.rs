@@ -1,0 +1,328 @@
+//! Leftovers: files that a program wrote into a working folder or container that ended with it.
+//!
+//! A working folder is set aside by one rename, which needs neither time nor room. Its new name
+//! states its origin, so there is no index on the disk.
+
+#[cfg(test)]
+mod tests;
+
+use std::{
+    cmp::Reverse,
+    collections::BTreeMap,
+    fs,
+    io::{self, ErrorKind},
+    path::{Path, PathBuf},
+    sync::{Arc, OnceLock},
+    time::{Duration, Instant},
+};
+
+use covey_blobs::FolderStamps;
+use covey_os::{entropy, folder, volume};
+use covey_types::{Name, Wall, wire};
+use parking_lot::{Mutex, MutexGuard};
+
+/// Time for which a leftover stays.
+const RETENTION: Duration = Duration::from_hours(7 * 24);
+/// Time after the start of the node in which nothing expires, because its clock may still be wrong.
+const CLOCK_GRACE: Duration = Duration::from_hours(1);
+/// Number of latest runs of an agent whose leftovers stay. As many of its longest runs stay too,
+/// so that a series of crashes does not displace the work of a month.
+const MAX_RUNS: usize = 5;
+/// Number of latest jobs whose leftovers stay: those of the largest map.
+const MAX_JOBS: usize = 10_000;
+/// Number of files that a [`Leftover`] names.
+const MAX_NAMES: usize = 3;
+
+/// Leftovers on this node; cheap to clone. All methods block.
+#[derive(Clone, Debug)]
+pub struct Leftovers {
+    root: PathBuf,
+    wall: fn() -> Wall,
+    /// Oldest first; read from the disk at the first use.
+    entries: Arc<OnceLock<Mutex<Vec<LeftoverEntry>>>>,
+    /// Unreported reasons why files are still in the ended containers of agents.
+    failures: Arc<Mutex<BTreeMap<Name, String>>>,
+}
+
+/// Program that wrote the files of a [`Leftover`].
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum LeftoverOrigin {
+    Agent(Name),
+    Job(u64),
+}
+
+/// Folder with files that no program uses, and that no snapshot has.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Leftover {
+    pub origin: LeftoverOrigin,
+    pub path: PathBuf,
+    /// Time at which the files were set aside.
+    pub at: Wall,
+    /// Time of their deletion; `None` for the excluded files of a data folder, which stay.
+    pub expires: Option<Wall>,
+    /// Size of all files, in bytes.
+    pub size: u64,
+    /// Number of files.
+    pub files: u64,
+    /// Names of some of the files.
+    pub names: Vec<String>,
+}
+
+#[derive(Debug)]
+struct LeftoverEntry {
+    leftover: Leftover,
+    /// Time for which the program ran, in seconds.
+    ran_s: u64,
+    /// Earliest expiry by the monotonic clock, so that a jump of the wall clock deletes nothing.
+    spared_until: Instant,
+}
+
+/// Folders of the leftovers to delete.
+#[derive(Debug)]
+struct Surplus {
+    /// Beyond the limits of time and number.
+    outdated: Vec<PathBuf>,
+    /// Within those limits, but on a full disk.
+    evicted: Vec<PathBuf>,
+}
+
+impl Leftovers {
+    /// Creates the list of the leftovers in the folder `root`.
+    #[must_use]
+    pub fn new(root: PathBuf, wall: fn() -> Wall) -> Self {
+        let root = std::path::absolute(&root).unwrap_or(root);
+        Self { root, wall, entries: Arc::default(), failures: Arc::default() }
+    }
+
+    /// Records the files with which a program starts, in a file beside its working `folder`.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors.
+    pub fn record_start(folder: &Path) -> io::Result<()> {
+        // If the folder cannot be listed, all of its files count as written.
+        let stamps = FolderStamps::read(folder).unwrap_or_default();
+        fs::write(start_record_of(folder), wire::encode(&stamps))
+    }
+
+    /// Sets aside the files that were written to `folder` since [`Self::record_start`], or all
+    /// files without such a record. Returns `None` if there are none; the caller then deletes the
+    /// folder.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors; the written files are still in `folder`.
+    pub fn set_aside(
+        &self,
+        folder: &Path,
+        origin: &LeftoverOrigin,
+    ) -> io::Result<Option<Leftover>> {
+        match fs::symlink_metadata(folder) {
+            Ok(metadata) if metadata.is_dir() => {}
+            Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
+            Ok(_) | Err(_) => return Ok(None),
+        }
+        let record = start_record_of(folder);
+        let stamps: FolderStamps =
+            wire::decode(&fs::read(&record).unwrap_or_default()).unwrap_or_default();
+        if matches!(stamps.remove_unchanged(folder), Ok(false)) {
+            return Ok(None);
+        }
+
+        let started = fs::metadata(record).and_then(|record| record.modified()).ok();
+        let ran_s = started.and_then(|time| time.elapsed().ok()).unwrap_or_default().as_secs();
+        self.add(folder, origin, ran_s)
+    }
+
+    /// Returns the place at which files from containers are collected for [`Self::add`].
+    pub(crate) fn draft_path(&self) -> PathBuf {
+        self.root.join("draft")
+    }
+
+    /// Sets aside all of `folder`, whose program ran for `ran_s` seconds.
+    pub(crate) fn add(
+        &self,
+        folder: &Path,
+        origin: &LeftoverOrigin,
+        ran_s: u64,
+    ) -> io::Result<Option<Leftover>> {
+        let unique = u32::from_le_bytes(entropy::bytes().map_err(io::Error::other)?);
+        let origin = match origin {
+            LeftoverOrigin::Agent(name) => format!("agent-{}", name.as_str().replace('/', "+")),
+            LeftoverOrigin::Job(job) => format!("job-{job}"),
+        };
+        let path = self.root.join(format!("{}-{ran_s}-{unique:x}-{origin}", (self.wall)().0));
+
+        let mut entries = self.entries();
+        folder::create_private(&self.root)?;
+        fs::rename(folder, &path)?;
+        let entry = LeftoverEntry::read(path, RETENTION);
+        let leftover = entry.as_ref().map(|entry| entry.leftover.clone());
+        entries.extend(entry);
+        Ok(leftover)
+    }
+
+    /// Deletes the leftovers that exceed a limit of time, number or size. Returns the number of
+    /// those that had to make room on a full disk.
+    #[must_use]
+    pub fn trim(&self) -> usize {
+        let entries = self.entries();
+        if entries.is_empty() {
+            return 0;
+        }
+        let Surplus { outdated, evicted } =
+            surplus(&entries, (self.wall)(), volume::usable_room(&self.root));
+        drop(entries);
+
+        for path in outdated.iter().chain(&evicted) {
+            tracing::info!(path = %path.display(), "deleting leftover files beyond their limits");
+            if let Err(error) = self.remove(path) {
+                tracing::warn!(path = %path.display(), %error, "cannot delete leftover files");
+            }
+        }
+        evicted.len()
+    }
+
+    /// Returns the agents whose ended containers were kept since the last call, each with the reason
+    /// why their files could not be copied.
+    #[must_use]
+    pub fn take_failures(&self) -> BTreeMap<Name, String> {
+        std::mem::take(&mut *self.failures.lock())
+    }
+
+    pub(crate) fn record_failure(&self, agent: &Name, error: &io::Error) {
+        self.failures.lock().insert(agent.clone(), error.to_string());
+    }
+
+    pub(crate) fn list(&self) -> Vec<Leftover> {
+        self.entries().iter().map(|entry| entry.leftover.clone()).collect()
+    }
+
+    pub(crate) fn remove(&self, path: &Path) -> io::Result<()> {
+        self.entries().retain(|entry| entry.leftover.path.as_os_str() != path.as_os_str());
+        folder::remove(path)
+    }
+
+    fn entries(&self) -> MutexGuard<'_, Vec<LeftoverEntry>> {
+        let load = || {
+            // The folder is created early, because a program may fill the disk.
+            let _tried_again = folder::create_private(&self.root);
+            let folders = fs::read_dir(&self.root).into_iter().flatten().flatten();
+            let mut entries: Vec<LeftoverEntry> = folders
+                .filter_map(|entry| LeftoverEntry::read(entry.path(), CLOCK_GRACE))
+                .collect();
+            entries.sort_by_key(|entry| entry.leftover.at);
+            Mutex::new(entries)
+        };
+        self.entries.get_or_init(load).lock()
+    }
+}
+
+impl Leftover {
+    /// Returns the agent, if these are the excluded files of its data folder.
+    pub(crate) fn stash_owner(&self) -> Option<&Name> {
+        let LeftoverOrigin::Agent(name) = &self.origin else { return None };
+        self.expires.is_none().then_some(name)
+    }
+
+    /// Counts the readable files of a folder that does not expire.
+    pub(crate) fn measure(origin: LeftoverOrigin, path: PathBuf, at: Wall) -> Self {
+        let mut folders = vec![path.clone()];
+        let mut leftover =
+            Self { origin, path, at, expires: None, size: 0, files: 0, names: Vec::new() };
+        while let Some(folder) = folders.pop() {
+            for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+                let Ok(metadata) = entry.metadata() else { continue };
+                if metadata.is_dir() {
+                    folders.push(entry.path());
+                    continue;
+                }
+                leftover.size = leftover.size.saturating_add(metadata.len());
+                leftover.files += 1;
+                if leftover.names.len() < MAX_NAMES {
+                    leftover
+                        .names
+                        .push(entry.file_name().to_string_lossy().replace(char::is_control, "?"));
+                }
+            }
+        }
+        leftover.names.sort();
+        leftover
+    }
+}
+
+impl LeftoverEntry {
+    /// Describes a folder that was set aside; `None` for a folder with any other name.
+    fn read(path: PathBuf, spared_for: Duration) -> Option<Self> {
+        let parts: Vec<&str> = path.file_name()?.to_str()?.splitn(5, '-').collect();
+        let [at, ran_s, _unique, kind, subject] = parts[..] else { return None };
+        let origin = match kind {
+            "agent" => LeftoverOrigin::Agent(Name::new(&subject.replace('+', "/")).ok()?),
+            "job" => LeftoverOrigin::Job(subject.parse().ok()?),
+            _ => return None,
+        };
+        let at = Wall(at.parse().ok()?);
+        let ran_s = ran_s.parse().ok()?;
+
+        let leftover =
+            Leftover { expires: Some(at + RETENTION), ..Leftover::measure(origin, path, at) };
+        Some(Self { leftover, ran_s, spared_until: Instant::now() + spared_for })
+    }
+}
+
+/// Returns the file that [`Leftovers::record_start`] writes for a working folder.
+pub(crate) fn start_record_of(folder: &Path) -> PathBuf {
+    folder.with_extension("start")
+}
+
+/// Returns the folders to delete. `room` has the free bytes and the capacity of the volume.
+fn surplus(entries: &[LeftoverEntry], now: Wall, room: Option<(u64, u64)>) -> Surplus {
+    let mut surplus = Vec::new();
+    let mut kept = Vec::new();
+    let mut runs_by_agent = BTreeMap::<&Name, Vec<&LeftoverEntry>>::new();
+    for entry in entries.iter().rev() {
+        let has_expired =
+            entry.leftover.expires <= Some(now) && entry.spared_until <= Instant::now();
+        match &entry.leftover.origin {
+            LeftoverOrigin::Agent(name) if !has_expired => {
+                runs_by_agent.entry(name).or_default().push(entry);
+            }
+            LeftoverOrigin::Job(_) if !has_expired && kept.len() < MAX_JOBS => kept.push(entry),
+            LeftoverOrigin::Agent(_) | LeftoverOrigin::Job(_) => surplus.push(entry),
+        }
+    }
+
+    for mut runs in runs_by_agent.into_values() {
+        kept.extend(runs.drain(..MAX_RUNS.min(runs.len())));
+        runs.sort_by_key(|run| Reverse(run.ran_s));
+        kept.extend(runs.drain(..MAX_RUNS.min(runs.len())));
+        surplus.append(&mut runs);
+    }
+
+    let size_of_all = |entries: &[&LeftoverEntry]| {
+        entries.iter().map(|entry| entry.leftover.size).fold(0, u64::saturating_add)
+    };
+    let mut excess = room.map_or(0, |(free, capacity)| {
+        excess_bytes(size_of_all(&kept), free.saturating_add(size_of_all(&surplus)), capacity)
+    });
+    // The largest go first, so that the fewest are lost.
+    kept.sort_by_key(|entry| entry.leftover.size);
+    let mut evicted = Vec::new();
+    while let Some(largest) = kept.pop_if(|_| excess > 0) {
+        excess = excess.saturating_sub(largest.leftover.size);
+        evicted.push(largest.leftover.path.clone());
+    }
+
+    let outdated = surplus.into_iter().map(|entry| entry.leftover.path.clone()).collect();
+    Surplus { outdated, evicted }
+}
+
+/// Returns the bytes to delete from leftovers of `size` bytes.
+///
+/// Snapshots need the reserve of the volume to be free, and the node itself a tenth of that.
+/// Leftovers give way only if that frees enough for either.
+fn excess_bytes(size: u64, free: u64, capacity: u64) -> u64 {
+    let reserve = volume::reserve(capacity);
+    let shortfalls = [reserve, reserve / 10].map(|needed| needed.saturating_sub(free));
+    shortfalls.into_iter().find(|shortfall| *shortfall <= size).unwrap_or(0)
+}

@@ -1,0 +1,86 @@
+//! Runs agents: builtin agents inside the node, and others as separate programs or containers.
+//!
+//! For a server that already runs on the node, the host only checks its port. For a hosted API, the
+//! host forwards the requests.
+//!
+//! An **instance** is one run of an agent, fenced by its epoch. The host starts and stops
+//! instances, delivers calls, keeps their output, and kills instances that exceed their limits.
+//! Placement and restarts are decided by the node.
+//!
+//! # Invariants
+//!
+//! - **H1 One end.** Each start is followed by exactly one [`HostEvent::Exited`]. By then the
+//!   instance has left no process in its group, no container, no file except its data folder, and no
+//!   unanswered call.
+//! - **H2 In order.** Calls of one caller with one priority reach an agent in the order in which
+//!   they were made.
+//! - **H3 Apart.** An agent that is slow, full or dead delays no call to another agent.
+//! - **H4 No orphans.** Agents die with their node, even if the node is killed.
+//! - **H5 Open under containers.** Stacks are exempt from H1 and H4: their containers may pass to the
+//!   next instance. Their data folder stays open until the engine has confirmed their end.
+//!
+//! # Not here
+//!
+//! Routes to agents: `covey_node_logic::routes`. Restarts: `covey_node_logic::supervision`.
+
+mod agents;
+mod call;
+mod certificate;
+mod config;
+mod container_network;
+#[cfg_attr(windows, path = "cpu_limit/windows.rs")]
+mod cpu_limit;
+mod event;
+mod exec;
+#[cfg(any(test, feature = "fuzz"))]
+pub mod fuzz;
+mod guard;
+pub mod http_client;
+mod identity;
+mod job;
+mod leftovers;
+mod log;
+#[cfg(any(target_os = "macos", all(unix, test)))]
+mod login_shell;
+#[cfg(target_os = "macos")]
+mod macos;
+mod mask;
+mod meter;
+mod methods;
+mod node_api;
+mod process_setup;
+mod requirement_check;
+mod runtime;
+mod sampler;
+mod sandbox;
+pub mod sharded;
+
+pub use agents::{AgentMeasure, Host, abandoned_folder, check_requirement, engine_folder};
+pub use call::{LocalCall, LocalCallError};
+pub use certificate::CertificateError;
+pub use config::HostConfig;
+pub use container_network::{ContainerNetwork, ContainerNetworks};
+pub use covey_blobs::{CopyProgress, PathKind, PathProbe};
+pub use event::HostEvent;
+pub use exec::ExecStreams;
+pub use guard::{GuardProgram, guard_main};
+pub use identity::{JobIdentity, ProgramIdentity};
+pub use job::{JobError, JobMeasure, JobProgram, JobSpool, JobStream, MissingProgram, OutputFrame};
+pub use leftovers::{Leftover, LeftoverOrigin, Leftovers};
+pub use log::AgentLogStore;
+pub use methods::MethodMeasure;
+pub use node_api::{
+    AgentIdentity, AgentSecrets, FetchError, HostQuestion, NodeApi, NodeApiError, NodeApiResult,
+};
+pub use requirement_check::RequirementCheck;
+pub use runtime::container::image::{ImageError, ImageStore, LoginCheck, RegistryLogin};
+pub use runtime::container::mount_survey::{
+    MountSurvey, SurveyedContainer, SurveyedMount, SurveyedVolume,
+};
+pub use runtime::container::{
+    compose::{ComposeEngine, ComposeProject, OldContainer},
+    writers::{WriterScope, other_writer},
+};
+pub use runtime::folders::{GrantNeed, PlaceGrant};
+pub use sampler::{MachineMeasure, SampleError, Sampler};
+pub use sandbox::can_confine;

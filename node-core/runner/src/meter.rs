@@ -1,0 +1,220 @@
+//! Counters of one instance: calls, latencies, and resource usage.
+
+use std::{
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicU32, AtomicU64, Ordering},
+    },
+    time::{Duration, Instant},
+};
+
+use bytes::Bytes;
+use covey_node_logic::monitor::{Histogram, bucket_of};
+use covey_types::{DurationExt as _, agent::is_callers_mistake};
+use parking_lot::Mutex;
+
+use super::{call::LocalCallError, methods::MethodMeter};
+
+/// Counters of one instance. Counting a call takes two or three atomic additions, and holds one
+/// lock for a few nanoseconds.
+#[derive(Debug)]
+pub(super) struct InstanceMeter {
+    succeeded: AtomicU64,
+    failed: AtomicU64,
+    /// Total latency in nanoseconds since the last [`Self::take_latency`].
+    latency_sum_ns: AtomicU64,
+    /// Responses per bucket since the last [`Self::take_latency`]; allocated by the first response.
+    buckets: OnceLock<Box<[AtomicU32]>>,
+    cpu: Mutex<Option<CpuReading>>,
+    /// Resident memory in KiB; `UNKNOWN` if not measured.
+    memory_kib: AtomicU64,
+    pub(super) methods: MethodMeter,
+}
+
+/// CPU time of an instance. Readings are up to several seconds apart, so the rate needs their times.
+#[derive(Clone, Copy, Debug)]
+struct CpuReading {
+    at: Instant,
+    total: Duration,
+    /// Microseconds of CPU time per second since the previous reading.
+    us_per_s: Option<u64>,
+}
+
+impl CpuReading {
+    /// Shortest span of a rate: about one second, the resolution of the metrics.
+    const MIN_SPAN: Duration = Duration::from_millis(900);
+    /// Age from which a rate is no longer current: several missed readings of a stack.
+    const MAX_AGE: Duration = Duration::from_secs(30);
+
+    fn followed_by(self, at: Instant, total: Duration) -> Self {
+        let span = at - self.at;
+        if span < Self::MIN_SPAN {
+            return self;
+        }
+
+        let us_per_s = total.saturating_sub(self.total).as_nanos() / span.as_millis();
+        Self { at, total, us_per_s: us_per_s.try_into().ok() }
+    }
+}
+
+/// Marks a value that was not measured.
+const UNKNOWN: u64 = u64::MAX;
+
+impl InstanceMeter {
+    pub(super) fn new() -> Self {
+        Self {
+            succeeded: AtomicU64::new(0),
+            failed: AtomicU64::new(0),
+            latency_sum_ns: AtomicU64::new(0),
+            buckets: OnceLock::new(),
+            cpu: Mutex::default(),
+            memory_kib: AtomicU64::new(UNKNOWN),
+            methods: MethodMeter::default(),
+        }
+    }
+
+    /// Counts the result of a call that was delivered to the instance or found its mailbox full.
+    pub(super) fn count(
+        &self,
+        method: &Arc<str>,
+        latency: Duration,
+        result: &Result<Bytes, LocalCallError>,
+    ) {
+        let (is_answered, is_failed) = match result {
+            Ok(_) => (true, false),
+            Err(LocalCallError::Agent { code, .. }) => (true, !is_callers_mistake(*code)),
+            Err(LocalCallError::Busy | LocalCallError::Crashed | LocalCallError::TimedOut) => {
+                (false, true)
+            }
+            // Not attributable to this instance.
+            Err(
+                LocalCallError::Unknown
+                | LocalCallError::StaleEpoch
+                | LocalCallError::Stopping
+                | LocalCallError::TooBig { .. }
+                | LocalCallError::NotJson,
+            ) => return,
+        };
+        if is_answered {
+            self.record_latency(latency);
+        }
+        let counter = if is_failed { &self.failed } else { &self.succeeded };
+        counter.fetch_add(1, Ordering::Relaxed);
+        let is_unknown_method = matches!(
+            result,
+            Err(LocalCallError::Agent { code: LocalCallError::METHOD_NOT_FOUND, .. })
+        );
+        if !is_unknown_method {
+            self.methods.count(method, is_answered.then_some(latency), is_failed);
+        }
+    }
+
+    fn record_latency(&self, latency: Duration) {
+        let ns = latency.saturating_nanos();
+        self.latency_sum_ns.fetch_add(ns, Ordering::Relaxed);
+        let buckets = self
+            .buckets
+            .get_or_init(|| (0..Histogram::BUCKETS).map(|_| AtomicU32::new(0)).collect());
+        if let Some(bucket) = buckets.get(usize::from(bucket_of(ns))) {
+            bucket.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+
+    /// Returns the number of all calls, and of failed ones: answered with an error, timed out, or
+    /// unanswered.
+    pub(super) fn counts(&self) -> (u64, u64) {
+        let failed = self.failed.load(Ordering::Relaxed);
+        (self.succeeded.load(Ordering::Relaxed).saturating_add(failed), failed)
+    }
+
+    /// Returns the latencies since the last call of this method; `None` without responses.
+    pub(super) fn take_latency(&self) -> Option<Histogram> {
+        let buckets = self.buckets.get()?;
+        let sum = self.latency_sum_ns.swap(0, Ordering::Relaxed);
+        let mut histogram = Histogram::default();
+        for (bucket, count) in (0..).zip(buckets.iter()) {
+            if count.load(Ordering::Relaxed) > 0 {
+                histogram.add(bucket, count.swap(0, Ordering::Relaxed).into());
+            }
+        }
+        histogram.add_sum(sum);
+        (!histogram.is_empty()).then_some(histogram)
+    }
+
+    /// Records the resource usage of the instance's processes.
+    pub(super) fn set_usage(&self, cpu: Option<Duration>, memory_kib: u64) {
+        if let Some(total) = cpu {
+            let mut reading = self.cpu.lock();
+            let at = Instant::now();
+            let first = CpuReading { at, total, us_per_s: None };
+            *reading = Some(reading.map_or(first, |last| last.followed_by(at, total)));
+        }
+        self.memory_kib.store(memory_kib, Ordering::Relaxed);
+    }
+
+    pub(super) fn cpu_us_per_s(&self) -> Option<u64> {
+        self.cpu.lock().filter(|reading| reading.at.elapsed() < CpuReading::MAX_AGE)?.us_per_s
+    }
+
+    pub(super) fn memory_kib(&self) -> Option<u64> {
+        load_if_measured(&self.memory_kib)
+    }
+}
+
+fn load_if_measured(value: &AtomicU64) -> Option<u64> {
+    Some(value.load(Ordering::Relaxed)).filter(|value| *value != UNKNOWN)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cpu_time_of_five_seconds_makes_no_peak() {
+        let first = CpuReading { at: Instant::now(), total: Duration::ZERO, us_per_s: None };
+
+        let next = first.followed_by(first.at + Duration::from_secs(5), Duration::from_secs(1));
+
+        assert_eq!(next.us_per_s, Some(200_000));
+    }
+
+    #[test]
+    fn latency_is_read_once_and_accumulates() {
+        let meter = InstanceMeter::new();
+        for ms in 1..=100 {
+            meter.count(&"get".into(), Duration::from_millis(ms), &Ok(Bytes::new()));
+        }
+
+        let histogram = meter.take_latency().unwrap();
+
+        assert_eq!((histogram.count(), histogram.sum()), (100, 5_050_000_000));
+        assert!(histogram.quantile(5_000).unwrap().abs_diff(50_000_000) <= 500_000);
+        assert_eq!(meter.take_latency(), None);
+    }
+
+    #[test]
+    fn calls_are_counted_by_outcome() {
+        let meter = InstanceMeter::new();
+        let count = |method: &str, result: Result<Bytes, LocalCallError>| {
+            meter.count(&method.into(), Duration::from_micros(3), &result);
+        };
+        let error = |code| Err(LocalCallError::agent(code, "no".to_owned()));
+        count("get", Ok(Bytes::new()));
+        count("get", error(1));
+        count("add", Err(LocalCallError::TimedOut));
+        count("typo", error(LocalCallError::METHOD_NOT_FOUND));
+        count("get", Err(LocalCallError::Unknown));
+
+        assert_eq!(
+            meter.counts(),
+            (4, 2),
+            "an error of the caller does not count as a failure of the agent"
+        );
+        assert_eq!((meter.cpu_us_per_s(), meter.memory_kib()), (None, None), "not measured");
+        let methods = meter.methods.all();
+        let counts = methods.iter().map(|measure| {
+            (&*measure.method, measure.calls, measure.failed, measure.latency.count())
+        });
+        assert_eq!(counts.collect::<Vec<_>>(), [("add", 1, 1, 0), ("get", 2, 1, 2)]);
+    }
+}

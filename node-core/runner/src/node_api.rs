@@ -1,0 +1,141 @@
+//! Interface for requests of agents, and of the host, to their node.
+
+use std::{fmt, path::PathBuf};
+
+use bytes::Bytes;
+use covey_cluster_logic::questions::AnswerForm;
+use covey_types::{
+    ContentId, Epoch, Name, NodeId,
+    agent::DataStart,
+    secret::{SecretName, SecretValue},
+    trace::TraceContext,
+};
+use futures::future::BoxFuture;
+
+use super::LocalCallError;
+
+/// Answers requests of agents to their node, and provides their secrets and files.
+pub trait NodeApi: fmt::Debug + Send + Sync + 'static {
+    /// Answers a request. `params` and the result are JSON text; `params` is empty if absent.
+    ///
+    /// The future is dropped when the agent ends. `trace` is the trace context of the call that the
+    /// agent is handling, provided that it handles one call at a time.
+    fn request(
+        &self,
+        agent: AgentIdentity,
+        method: &str,
+        params: Bytes,
+        trace: Option<TraceContext>,
+    ) -> BoxFuture<'_, NodeApiResult>;
+
+    /// Returns the values of secrets for an agent that starts. The error names the cause and the
+    /// remedy.
+    fn secrets(&self, names: Vec<SecretName>) -> BoxFuture<'_, Result<AgentSecrets, String>>;
+
+    /// Returns the services of a stack that a person has stopped, on any node.
+    fn stopped_services(&self, stack: Name) -> BoxFuture<'_, Vec<String>>;
+
+    /// Returns the newest snapshot of an agent's data on a reachable member, with its sources.
+    fn newest_data(&self, agent: Name) -> BoxFuture<'_, Option<DataStart>>;
+
+    /// Fetches the missing parts of a tree into the content store, from `sources` first.
+    fn fetch(&self, tree: ContentId, sources: Vec<NodeId>)
+    -> BoxFuture<'_, Result<(), FetchError>>;
+
+    /// Writes the stored files of an agent that starts to `folder`, which does not exist yet. The
+    /// error names the cause and the remedy.
+    fn files(&self, tree: ContentId, folder: PathBuf) -> BoxFuture<'_, Result<(), String>>;
+
+    /// Asks people in the name of an agent. Returns the answer as JSON; `None` if nobody answered in
+    /// time. Dropping the future withdraws the question.
+    fn ask(&self, question: HostQuestion) -> BoxFuture<'_, Result<Option<String>, String>>;
+
+    /// Returns the tokens that [`Self::store_sign_in`] has stored for an agent on this node.
+    fn sign_in(&self, agent: Name) -> BoxFuture<'_, Option<SecretValue>>;
+
+    /// Stores the OAuth tokens of an agent as a secret of this node. The error names the cause.
+    fn store_sign_in(&self, agent: Name, tokens: SecretValue) -> BoxFuture<'_, Result<(), String>>;
+}
+
+/// Question of the host to operators and admins, about an agent.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct HostQuestion {
+    pub agent: Name,
+    pub text: String,
+    pub form: AnswerForm,
+    /// Long text that people read before they answer.
+    pub details: Option<String>,
+    /// URL of a page that people open before they answer.
+    pub link: Option<String>,
+    /// Time for an answer in milliseconds.
+    pub timeout_ms: u64,
+}
+
+/// Reason why the files of a snapshot are not on this node, with the cause as text.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+pub enum FetchError {
+    /// No reachable member has all parts: a later attempt may succeed.
+    #[error("{0}")]
+    Unavailable(String),
+    /// The quota or the disk has no room.
+    #[error("{0}")]
+    Full(String),
+    /// The disk failed.
+    #[error("{0}")]
+    Store(String),
+}
+
+/// Secrets of an agent with their values.
+pub type AgentSecrets = Vec<(SecretName, SecretValue)>;
+
+/// Identity of an agent instance that runs here.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AgentIdentity {
+    pub name: Name,
+    pub epoch: Epoch,
+    /// Capabilities from the agent's specification.
+    pub capabilities: std::sync::Arc<[String]>,
+}
+
+/// Result of a request.
+pub type NodeApiResult = Result<Bytes, NodeApiError>;
+
+/// Error of a request, as defined by JSON-RPC 2.0, section 5.1.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct NodeApiError {
+    pub code: i64,
+    pub message: String,
+    /// Additional data as JSON text; empty if absent.
+    pub data: Bytes,
+}
+
+impl NodeApiError {
+    /// Maximum number of concurrent requests of one agent.
+    pub const MAX_CONCURRENT: usize = 64;
+    /// Code of a failed request, from the range that JSON-RPC leaves to the server.
+    pub const FAILED: i64 = -32_000;
+
+    /// Creates the error for an unknown method.
+    #[must_use]
+    pub fn unknown(method: &str) -> Self {
+        let message = format!("the node has no method {method}");
+        Self { code: LocalCallError::METHOD_NOT_FOUND, message, data: Bytes::new() }
+    }
+
+    /// Creates the error for invalid parameters.
+    #[must_use]
+    pub fn invalid_params(reason: &str) -> Self {
+        Self {
+            code: LocalCallError::INVALID_PARAMS,
+            message: reason.to_owned(),
+            data: Bytes::new(),
+        }
+    }
+
+    /// Creates the error for too many concurrent requests.
+    #[must_use]
+    pub fn busy() -> Self {
+        let message = format!("{} requests are being answered already", Self::MAX_CONCURRENT);
+        Self { code: Self::FAILED, message, data: Bytes::new() }
+    }
+}

@@ -1,0 +1,196 @@
+//! Sources from which this computer mounts the data of a project: its places, or the data folder.
+
+use std::{
+    collections::BTreeMap,
+    fs, io,
+    path::{Path, PathBuf},
+};
+
+use covey_blobs::PathKind;
+use covey_types::{
+    Name,
+    agent::{Mount, Project},
+};
+
+use crate::runtime::folders::{DataFolders, PlaceGrant};
+
+/// Checked sources of the data mounts of a project.
+#[derive(Debug)]
+pub(super) struct MountSources {
+    /// Data folder.
+    pub(super) folder: PathBuf,
+    /// Path or engine volume of each source that lies in place.
+    in_place: BTreeMap<String, String>,
+}
+
+impl MountSources {
+    /// Returns the sources of a project whose data is all in `folder`.
+    pub(super) fn in_folder(folder: PathBuf) -> Self {
+        Self { folder, in_place: BTreeMap::new() }
+    }
+
+    /// Finds the sources. Blocks.
+    ///
+    /// # Errors
+    ///
+    /// A source is missing, and the engine would create an empty one. Or it leads through a link, by
+    /// which a snapshot could mount any folder of the computer.
+    pub(super) fn find(folders: &DataFolders, agent: &Name, project: &Project) -> io::Result<Self> {
+        let mut sources = Self::in_folder(folders.path(agent));
+        let grants = folders.grants(agent)?;
+        folders.places(agent)?;
+
+        for source in project.mount_sources() {
+            let (root, rest) = project.data_root_of(source);
+            let Some(key) = project.data_path(root) else {
+                check_inner_source(folders, project, source)?;
+                continue;
+            };
+
+            if let Some(grant) = grants.iter().find(|grant| grant.data_path == key) {
+                let path = format!("{}{rest}", grant.path.display());
+                kind_without_links(folders, path.as_ref(), source)?;
+                sources.in_place.insert(source.to_owned(), grant.volume.clone().unwrap_or(path));
+            } else if root.starts_with('/') || project.external_volumes.contains(root) {
+                let path = fs::canonicalize(&sources.folder)?.join(key);
+                kind_without_links(folders, format!("{}{rest}", path.display()).as_ref(), source)?;
+                if kind_without_links(folders, &path, source)? == PathKind::Missing {
+                    return Err(io::Error::other(format!(
+                        "no snapshot has {root} yet. Apply the compose file on the computer that has it"
+                    )));
+                }
+            }
+        }
+        Ok(sources)
+    }
+
+    /// Returns `true` if the files of a source are not in the node's own folder.
+    pub(super) fn is_in_place(&self, source: &str) -> bool {
+        self.in_place.contains_key(source)
+    }
+
+    /// Converts a mount of a service to an entry of the engine's `Binds`.
+    pub(super) fn bind(&self, project: &Project, text: &str) -> String {
+        let Mount { source, target, is_read_only } = Mount::parse(text);
+        let rest = text.strip_prefix(source).unwrap_or_default();
+
+        match (self.in_place.get(source), project.data_path(source)) {
+            (Some(place), _) => format!("{place}{rest}"),
+            (None, None) => format!("{}{rest}", project.engine_source(source)),
+            // The option `z` lets all services access the folder under SELinux.
+            (None, Some(path)) => {
+                let access = if is_read_only { "ro" } else { "rw" };
+                format!("{}:{target}:{access},z", self.folder.join(path).display())
+            }
+        }
+    }
+}
+
+/// Checks that a source of another class than data has its planned location, if the way there
+/// passes a place of any stack in which a snapshot can put links.
+fn check_inner_source(folders: &DataFolders, project: &Project, source: &str) -> io::Result<()> {
+    let all = folders.catalogs().into_iter().filter_map(|(name, _)| folders.grants(&name).ok());
+    let grants: Vec<PlaceGrant> = all.flatten().collect();
+    let is_written = |folder: &Path| {
+        let key = project.data_path(&folder.to_string_lossy());
+        let mut writable = grants.iter().filter(|grant| grant.is_writable());
+        writable.any(|grant| grant.path == folder || key.as_ref() == Some(&grant.data_path))
+    };
+    let planned = project.mounts.get(source).and_then(|record| record.real_path.as_deref());
+    let (path, planned) = (Path::new(source), Path::new(planned.unwrap_or(source)));
+    if !path.is_absolute() || !path.ancestors().chain(planned.ancestors()).any(is_written) {
+        return Ok(());
+    }
+
+    let present = folders.reach(|files| files.probe(path, 0))?.path;
+    if present == planned {
+        return Ok(());
+    }
+    Err(io::Error::other(format!(
+        "the mount of {source} now leads to {}, and Covey doesn't follow new links. Restore an \
+         earlier snapshot, or write the new path into the compose file and apply it",
+        present.display()
+    )))
+}
+
+fn kind_without_links(folders: &DataFolders, path: &Path, source: &str) -> io::Result<PathKind> {
+    let probe = folders.reach(|files| files.probe(path, 0))?;
+    if probe.path == path {
+        return Ok(probe.kind);
+    }
+    Err(io::Error::other(format!(
+        "its data has a link in place of {source}, which Covey doesn't follow. Restore an earlier \
+         snapshot"
+    )))
+}
+
+#[cfg(test)]
+#[cfg(unix)]
+mod tests {
+    use std::os::unix::fs::symlink;
+
+    use covey_blobs::ContentStore;
+    use covey_os::clock;
+    use covey_types::{
+        NodeId,
+        agent::{DataSetId, DataStart},
+    };
+    use serde_json::json;
+
+    use super::*;
+
+    const NODE: NodeId = NodeId([1; 32]);
+
+    #[test]
+    fn standby_mounts_no_link_and_no_missing_folder() {
+        let services = json!({ "a": { "volumes": ["/srv/app:/app", "/srv/app/sub/db:/db"] } });
+        let mounts = json!({ "/srv/app": {}, "/srv/app/sub/db": {} });
+        let project = json!({ "services": services, "mounts": mounts });
+        let project: Project = serde_json::from_value(project).unwrap();
+        let name = Name::new("wiki").unwrap();
+
+        let home = tempfile::tempdir().unwrap();
+        let folders = folders_in(home.path());
+        let find = || MountSources::find(&folders, &name, &project).map_err(|it| it.to_string());
+
+        let inner = folders.path(&name).join(project.data_path("/srv/app/sub/db").unwrap());
+        fs::create_dir_all(&inner).unwrap();
+        find().unwrap();
+
+        for path in inner.ancestors().take(4) {
+            fs::remove_dir(path).unwrap();
+            symlink("/etc", path).unwrap();
+            assert!(find().unwrap_err().contains("a link"), "{path:?}");
+            fs::remove_file(path).unwrap();
+        }
+        assert!(find().unwrap_err().contains("no snapshot"));
+    }
+
+    #[test]
+    fn other_mount_within_a_place_follows_only_its_planned_link() {
+        let home = tempfile::tempdir().unwrap();
+        let root = home.path().canonicalize().unwrap();
+        let [app, media, disk] =
+            ["app", "app/media", "disk"].map(|path| root.join(path).display().to_string());
+        let volumes = [format!("{app}:/app"), format!("{media}:/media")];
+        let mounts = json!({ &app: {}, &media: { "class": "stays_here", "real_path": disk } });
+        let project = json!({ "services": { "a": { "volumes": volumes } }, "mounts": mounts });
+        let project = Project { home: Some(NODE), ..serde_json::from_value(project).unwrap() };
+
+        let (folders, name) = (folders_in(&root), Name::new("wiki").unwrap());
+        folders.grant(&name, &project, &BTreeMap::new()).unwrap();
+        folders.open(&name, &DataStart::empty(DataSetId(1)), &[], Some(&project)).unwrap();
+        let find = || MountSources::find(&folders, &name, &project).map_err(|it| it.to_string());
+
+        symlink(&disk, &media).unwrap();
+        find().unwrap();
+        fs::remove_file(&media).unwrap();
+        symlink("/etc", &media).unwrap();
+        assert!(find().unwrap_err().contains("new links"));
+    }
+
+    fn folders_in(home: &Path) -> DataFolders {
+        let store = ContentStore::open(home.join("store"), 0).unwrap();
+        DataFolders::new(NODE, clock::wall, &home.join("data"), store, None, |_| Ok(()))
+    }
+}

@@ -1,0 +1,231 @@
+//! Start of an instance: it keeps the containers that fit its specification, and creates the others.
+
+use std::{collections::BTreeSet, io};
+
+use covey_node_logic::supervision::needs_restart;
+use covey_types::agent::{AgentSpec, LogStream, Mount, Project, ProjectService};
+use futures::future::BoxFuture;
+use tokio::task::spawn_blocking;
+
+use super::{
+    ProjectContainers, changes, image_volumes, inline_files, network, request::ProjectPlan,
+    service, volume_record::VolumeRecord, volumes,
+};
+use crate::{
+    node_api::AgentSecrets,
+    runtime::{
+        container::{cleanup, cpu_limit, detached, engine::Engine, image::ImageStore},
+        lifecycle::ProgramStartError,
+        ports::{self, AssignedPort},
+        programs::{ProgramParts, Programs},
+        stack_table::{Halt, ServiceRecord, StackRecord},
+    },
+};
+
+/// Result of the steps that change no container and no data.
+#[derive(Debug)]
+pub(super) struct Preparation {
+    pub(super) project: Project,
+    pub(super) secrets: AgentSecrets,
+    /// Services whose containers stay.
+    pub(super) kept: BTreeSet<String>,
+    /// Volumes of the images; `None` if all containers stay.
+    pub(super) volumes: Option<VolumeRecord>,
+}
+
+/// Finds the containers that stay, and gets all that the others need. The services of an earlier
+/// version keep running meanwhile. Cancel safe.
+pub(super) async fn prepare(
+    programs: &Programs,
+    context: ProgramParts<'_>,
+    project: &Project,
+    containers: &ProjectContainers,
+) -> Result<Preparation, ProgramStartError> {
+    let (engine, record, spec) = (&containers.engine, containers.record(), context.spec);
+    let is_update = |kept: &BTreeSet<String>| {
+        kept.len() < project.services.len() || needs_restart(&record.spec, spec)
+    };
+
+    // No check of a start may end containers that run well.
+    let kept = changes::unchanged(engine, &record, spec, project).await?;
+    if !is_update(&kept) {
+        let secrets = programs.secrets(&spec.secrets).await.unwrap_or_default();
+        return Ok(Preparation { project: project.clone(), secrets, kept, volumes: None });
+    }
+
+    cleanup::sweep(&programs.ended, programs.node).await?;
+    cleanup::make_way(engine, &programs.ended, &spec.name).await?;
+    volumes::check_computer(engine, project, programs.node).await?;
+    let secrets = programs.secrets(&spec.secrets).await?;
+    let project = &ImageStore::new(engine.clone(), programs).resolve(project, context.log).await?;
+    let (project, volumes) = image_volumes::add(engine, context, project).await?;
+    volumes::check_writers(engine, spec, programs.node).await?;
+
+    let mut kept = changes::unchanged(engine, &record, spec, &project).await?;
+    if is_update(&kept) {
+        changes::narrow_for_update(&mut kept, &record, &project, &secrets);
+    }
+    Ok(Preparation { project, secrets, kept, volumes: Some(volumes) })
+}
+
+/// Stops and retires the containers that do not stay, and then takes the snapshot of `begin_trial`.
+pub(super) async fn clear(
+    programs: &Programs,
+    context: ProgramParts<'_>,
+    containers: &ProjectContainers,
+    kept: &BTreeSet<String>,
+    begin_trial: BoxFuture<'_, io::Result<()>>,
+) -> Result<(), ProgramStartError> {
+    let mut outdated = StackRecord::clone(&containers.record());
+    outdated.services.retain(|name, _| !kept.contains(name));
+
+    if !outdated.services.is_empty() {
+        let _not_paused = containers.gate.read().await;
+        // After a crash of the node, the stop must not pass for one by hand.
+        containers.set_halt(|name| !kept.contains(name), Some(Halt::Outdated)).await;
+        detached::stop_services(&containers.engine, &programs.stacks, &outdated, context.log)
+            .await?;
+        containers.change(|record| record.services.retain(|name, _| kept.contains(name))).await;
+
+        let ids = outdated.services.into_values().map(|service| service.id).collect();
+        programs.ended.push_containers(&context.spec.name, ids);
+    }
+
+    let result = begin_trial.await;
+    Ok(result
+        .map_err(|error| io::Error::other(format!("no snapshot before the update: {error}")))?)
+}
+
+/// Creates the volumes, the networks and the missing containers, and starts none: a project that
+/// this computer cannot run thus changes no data. Returns the published ports.
+pub(super) async fn create(
+    programs: &Programs,
+    context: ProgramParts<'_>,
+    project: &Project,
+    containers: &ProjectContainers,
+    volumes: Option<VolumeRecord>,
+) -> Result<Vec<AssignedPort>, ProgramStartError> {
+    let (engine, spec) = (&containers.engine, context.spec);
+    let mut record = StackRecord { spec: spec.clone(), ..StackRecord::clone(&containers.record()) };
+    let ports = publish(spec, project, &record).await?;
+    let networks = network::ensure(programs, engine, spec, project, &record.prefix).await;
+    let Some(volume_record) = volumes else {
+        containers.change(|stored| *stored = record).await;
+        return Ok(ports);
+    };
+
+    let networks = networks?;
+    if spec.data.is_some() {
+        let (folder, project) = (programs.folders.path(&spec.name), project.clone());
+        let granted = programs.folders.granted_paths(&spec.name)?;
+        let update = spawn_blocking(move || volume_record.update(&folder, &granted, &project));
+        update.await.map_err(io::Error::other)??;
+    }
+    let volumes = volumes::prepare(programs, engine, &spec.name, project).await?;
+    let plan = ProjectPlan {
+        context,
+        project,
+        node: programs.node,
+        prefix: &record.prefix,
+        volumes: &volumes,
+        ports: &ports,
+        networks: &networks,
+        is_podman: engine.podman_version().await?.is_some(),
+    };
+
+    for name in project.stages().concat() {
+        let service = project.services.get(name).filter(|_| !record.services.contains_key(name));
+        let Some(service) = service else { continue };
+        let result = create_container(programs, engine, &plan, name, service).await;
+        let entry = result.map_err(|error| service::start_error(name, error))?;
+        record.services.insert(name.to_owned(), entry);
+        record.has_started = false;
+    }
+    containers.change(|stored| *stored = record).await;
+    Ok(ports)
+}
+
+/// Keeps the services off that a person has stopped, except those that a starting service needs.
+pub(super) async fn keep_stopped(
+    programs: &Programs,
+    project: &Project,
+    containers: &ProjectContainers,
+) {
+    let stack = containers.record().spec.name.clone();
+    let mut stopped = programs.agent_api.stopped_services(stack).await;
+
+    for name in project.stages().concat().into_iter().rev() {
+        let service = project.services.get(name).filter(|_| stopped.iter().all(|it| it != name));
+        for (needed, _) in service.into_iter().flat_map(ProjectService::prerequisites) {
+            stopped.retain(|it| it != needed);
+        }
+    }
+    containers.set_halt(|name| stopped.iter().any(|it| it == name), Some(Halt::Stopped)).await;
+}
+
+async fn create_container(
+    programs: &Programs,
+    engine: &Engine,
+    plan: &ProjectPlan<'_>,
+    name: &str,
+    service: &ProjectService,
+) -> Result<ServiceRecord, ProgramStartError> {
+    let ProgramParts { spec, secrets, log, .. } = plan.context;
+    let container = plan.project.container_name(plan.prefix, name);
+    cleanup::free_name(engine, programs, &container).await?;
+    engine.create_service(&container, &plan.creation_body(name, service)).await?;
+    inline_files::copy(engine, &container, service, secrets).await?;
+    if cpu_limit::quota(service, &spec.limits) > 0 {
+        engine.check_cpu_limit(&container).await?;
+    }
+    log.write(LogStream::Host, format!("created the container {container}"));
+
+    let created = engine.find_container(&container).await?;
+    let created = created.ok_or_else(|| io::Error::other("its container was removed at once"))?;
+    if spec.outlives_node() {
+        let _absent = tokio::fs::remove_file(programs.stacks.cursor_file(&spec.name, name)).await;
+    } else {
+        programs.spawner()?.guard_container(created.id.clone(), Some(engine.socket.clone())).await;
+    }
+
+    let ports = spec.ports.iter().zip(plan.ports);
+    let ports = ports.filter(|(port, _)| service.ports.iter().any(|link| link.name == port.name));
+    Ok(ServiceRecord {
+        id: created.id,
+        image: created.image,
+        secrets: changes::hash_secrets(service, secrets),
+        ports: ports.map(|(port, assigned)| (port.name.clone(), assigned.local.number)).collect(),
+        data_paths: data_paths(plan.project, service),
+        halt: None,
+    })
+}
+
+/// Assigns the numbers of the ports; the containers of `record` keep theirs.
+async fn publish(
+    spec: &AgentSpec,
+    project: &Project,
+    record: &StackRecord,
+) -> Result<Vec<AssignedPort>, ProgramStartError> {
+    let kept_number =
+        |name: &str| record.services.values().find_map(|it| it.ports.get(name).copied());
+
+    // A number that a container holds would be found in use.
+    let mut probes = spec.ports.clone();
+    for probe in &mut probes {
+        probe.number = probe.number.filter(|_| kept_number(&probe.name).is_none());
+    }
+    let mut ports = ports::publish_project(&probes, project).await?;
+    for (assigned, port) in ports.iter_mut().zip(&spec.ports) {
+        assigned.local.number = kept_number(&port.name).unwrap_or(assigned.local.number);
+    }
+    Ok(ports)
+}
+
+/// Returns [`ServiceRecord::data_paths`]. A single container mounts all of the data folder.
+fn data_paths(project: &Project, service: &ProjectService) -> BTreeSet<String> {
+    if project.standalone {
+        return [String::new()].into();
+    }
+    let mounts = service.volumes.iter().map(|text| Mount::parse(text));
+    mounts.filter(|it| !it.is_read_only).filter_map(|it| project.data_path(it.source)).collect()
+}

@@ -1,0 +1,148 @@
+//! Container that runs the [`FileProxy`] of a node without root.
+//!
+//! The engine lends the rights that the node lacks. The container has an empty image, and runs the
+//! guard of the node with the libraries of the computer. It sees the data folders, the folders that
+//! the node sends, and no network. It ends with the node.
+
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
+
+use covey_blobs::FileProxy;
+use covey_os::folder::create_private;
+use covey_types::{NodeId, agent::ExitReason};
+use hyper::Method;
+use parking_lot::Mutex;
+use serde_json::{Value, json};
+use tokio::{
+    runtime::Handle,
+    time::{Instant, sleep},
+};
+
+use super::{
+    RETRY_INTERVAL,
+    cleanup::sweep,
+    engine::{Engine, EngineError, NODE_LABEL},
+};
+use crate::{
+    guard::GuardProgram,
+    runtime::{
+        ended_instances::EndedInstances, folders::ProxySource, lifecycle::ProgramStartError,
+    },
+};
+
+/// Name of an image without files.
+pub(super) const EMPTY_IMAGE: &str = "localhost/covey-empty";
+/// Tar archive without files: two blocks of zeros.
+const EMPTY_ARCHIVE: &[u8] = &[0; 1_024];
+/// Places of the dynamic linker and of libraries, also under Nix and Guix.
+const LIBRARY_PATHS: [&str; 6] = ["/usr", "/lib", "/lib64", "/etc/ld.so.cache", "/nix", "/gnu"];
+/// Path of the guard in the container.
+const GUARD_PATH: &str = "/covey-guard";
+/// Time for the proxy to open its socket on a busy computer.
+const LISTEN_TIMEOUT: Duration = Duration::from_secs(30);
+
+/// Proxy for the data folders of a node; started by its first use.
+#[derive(Debug)]
+pub(crate) struct ProxyContainer {
+    node: NodeId,
+    guard: GuardProgram,
+    ended: Arc<EndedInstances>,
+    proxy: Mutex<Option<FileProxy>>,
+}
+
+impl ProxyContainer {
+    /// Returns `None` if the node needs no proxy: `root` may access all files, and on systems other
+    /// than Linux the engine shows all shared files as those of the user.
+    pub(crate) fn new(
+        node: NodeId,
+        guard: GuardProgram,
+        ended: Arc<EndedInstances>,
+    ) -> Option<Self> {
+        #[cfg(target_os = "linux")]
+        let is_needed = !rustix::process::geteuid().is_root();
+        #[cfg(not(target_os = "linux"))]
+        let is_needed = false;
+        is_needed.then(|| Self { node, guard, ended, proxy: Mutex::default() })
+    }
+
+    async fn start(&self, root: &Path) -> Result<FileProxy, ProgramStartError> {
+        // The sweep must come first, because it ends all containers of this node.
+        sweep(&self.ended, self.node).await?;
+        let engine = Engine::find().await?;
+        engine.ensure_empty_image().await?;
+        let name = format!("covey-files-{}", self.node);
+        engine.clear(&name).await?;
+        engine.create(&name, &self.creation_body(root)).await?;
+        engine.start(&name).await?;
+        let deadline = Instant::now() + LISTEN_TIMEOUT;
+        loop {
+            match FileProxy::connect(root) {
+                Ok(proxy) => return Ok(proxy),
+                Err(error) if Instant::now() > deadline || engine.has_ended(&name).await => {
+                    return Err(error.into());
+                }
+                Err(_) => sleep(RETRY_INTERVAL).await,
+            }
+        }
+    }
+
+    fn creation_body(&self, root: &Path) -> Value {
+        let (guard, arguments): (PathBuf, _) = self.guard.file_proxy(root);
+        let libraries = LIBRARY_PATHS.iter().filter(|path| Path::new(path).exists());
+        let binds: Vec<String> = libraries
+            .map(|path| format!("{path}:{path}:ro"))
+            .chain([format!("{}:{GUARD_PATH}:ro", guard.display())])
+            .chain([format!("{0}:{0}", root.display())])
+            .collect();
+        json!({
+            "Image": EMPTY_IMAGE,
+            "Entrypoint": [GUARD_PATH],
+            "Cmd": arguments,
+            "User": "0:0",
+            "Labels": { NODE_LABEL: self.node },
+            "HostConfig": {
+                "Binds": binds,
+                "NetworkMode": "none",
+                "CapDrop": ["ALL"],
+                // The last one shows which files the processes of other users have open.
+                "CapAdd": ["CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID", "SYS_PTRACE"],
+                // SELinux and AppArmor would keep the container from the files of the computer.
+                "SecurityOpt": ["label=disable", "apparmor=unconfined"],
+            },
+        })
+    }
+}
+
+impl ProxySource for ProxyContainer {
+    fn running(&self, root: &Path) -> io::Result<FileProxy> {
+        let mut current = self.proxy.lock();
+        if let Some(proxy) = current.as_ref().filter(|proxy| proxy.is_alive()) {
+            return Ok(proxy.clone());
+        }
+        create_private(root)?;
+        let root = fs::canonicalize(root)?;
+        let runtime = Handle::try_current().map_err(io::Error::other)?;
+        let proxy = runtime.block_on(self.start(&root)).map_err(|error| {
+            let reason = ExitReason::from(error);
+            io::Error::other(format!("the container that reads the volumes {reason}"))
+        })?;
+        *current = Some(proxy.clone());
+        Ok(proxy)
+    }
+}
+
+impl Engine {
+    pub(super) async fn ensure_empty_image(&self) -> Result<(), EngineError> {
+        match self.call(Method::GET, &format!("/images/{EMPTY_IMAGE}/json"), None).await {
+            Err(EngineError::Missing(_)) => {
+                let path = format!("/images/create?fromSrc=-&repo={EMPTY_IMAGE}");
+                self.upload(Method::POST, &path, bytes::Bytes::from_static(EMPTY_ARCHIVE)).await
+            }
+            result => result.map(drop),
+        }
+    }
+}

@@ -1,0 +1,559 @@
+//! Data folders of agents on the disk of this node, their catalogs, and their snapshots in the content
+//! store.
+//!
+//! Each agent has a directory with its data folder, its catalog, and the staged files of a
+//! snapshot. The data folder is replaced by renaming the staged files. Staged files may be deleted
+//! at any time. Parts of a data folder may lie elsewhere on the computer: see `places`.
+
+mod access;
+mod adoption;
+mod attachment;
+mod closed;
+mod edits;
+mod links;
+mod loading;
+mod places;
+mod replacement;
+mod shedding;
+mod snapshots;
+mod unsaved;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs, io,
+    path::{Path, PathBuf},
+    sync::Arc,
+    time::Duration,
+};
+
+use covey_blobs::{ContentError, ContentStore, EvictionGuard, LinkSearch, StoredFolder};
+use covey_os::{folder::create_private, volume, writers};
+use covey_types::{
+    ContentId, Name, NodeId, Wall,
+    agent::{
+        Catalog, DataOutcome, DataSnapshot, DataStart, Project, SnapshotCause, SnapshotFiles,
+        Version,
+    },
+};
+use parking_lot::{Mutex, RwLock};
+
+use self::places::{FolderRequest, crash_point};
+pub use self::places::{GrantNeed, PlaceGrant};
+pub(crate) use self::{
+    access::{FileOwners, ProxySource},
+    places::{ContainerCheck, data_sources},
+};
+
+/// Data folders of this node; all methods block, except those that only read a catalog.
+#[derive(Debug)]
+pub(crate) struct DataFolders {
+    /// Parent folder, with one directory per agent.
+    root: PathBuf,
+    content: ContentStore,
+    node: NodeId,
+    wall: fn() -> Wall,
+    /// Proxy for files of other users; `None` if the node may access them itself.
+    proxy: Option<Box<dyn ProxySource>>,
+    container_check: ContainerCheck,
+    agents: Mutex<BTreeMap<Name, Arc<AgentEntry>>>,
+    /// Numbers of snapshots that were deleted for room, and are not reported yet.
+    shed_counts: Mutex<BTreeMap<Name, u64>>,
+    /// Agents with snapshots in the store but no directory, as on a disk that is not mounted.
+    missing: Mutex<BTreeSet<Name>>,
+}
+
+/// Locks and catalog of one agent. The locks are taken in the order of the fields.
+#[derive(Debug, Default)]
+struct AgentEntry {
+    folder: Mutex<FolderUse>,
+    /// Held while the staged files change.
+    staging: Mutex<()>,
+    /// Held while the catalog or the record of places is written.
+    writing: Mutex<()>,
+    links: Mutex<LinkSearch>,
+    /// Catalog as it is on the disk.
+    catalog: RwLock<Arc<Catalog>>,
+}
+
+#[derive(Debug, Default)]
+struct FolderUse {
+    /// `true` from the start of an instance to its last snapshot.
+    has_instance: bool,
+    /// Tree of the last scan, which lets the next scan read only changed files.
+    scanned: Option<ContentId>,
+}
+
+/// Circumstances of a snapshot.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct SnapshotContext {
+    pub(crate) cause: SnapshotCause,
+    /// Start and duration of the pause of a running program.
+    pub(crate) pause: Option<(Wall, Duration)>,
+    /// `true` if a client has reached the instance.
+    pub(crate) has_served: bool,
+    /// See [`covey_types::agent::Capture::is_incidental`].
+    pub(crate) is_incidental: bool,
+}
+
+impl SnapshotContext {
+    /// Returns the context of a snapshot that is taken while no instance runs.
+    pub(crate) fn without_instance(cause: SnapshotCause) -> Self {
+        Self { cause, pause: None, has_served: false, is_incidental: false }
+    }
+}
+
+/// Name of the data folder itself, in the directory of its agent.
+const FILES: &str = "files";
+/// Name of the files that are ready to become the folder.
+const STAGED: &str = "staged";
+/// Name of a folder that is being deleted.
+const DISCARDED: &str = "discarded";
+/// Name of the folder in which the files of a program wait for their installation.
+const SENT: &str = "sent";
+const CATALOG: &str = "catalog.json";
+/// Prefix of the owners of snapshots in the content store.
+const OWNER_PREFIX: &str = "data/";
+
+impl DataFolders {
+    /// Reads the catalogs below `root`.
+    pub(crate) fn new(
+        node: NodeId,
+        wall: fn() -> Wall,
+        root: &Path,
+        content: ContentStore,
+        proxy: Option<Box<dyn ProxySource>>,
+        container_check: ContainerCheck,
+    ) -> Self {
+        // The path must be absolute, because programs have other working folders.
+        let root = std::path::absolute(root).unwrap_or_else(|_| root.to_owned());
+        let folders = Self {
+            root,
+            content,
+            node,
+            wall,
+            proxy,
+            container_check,
+            agents: Mutex::default(),
+            shed_counts: Mutex::default(),
+            missing: Mutex::default(),
+        };
+        folders.load_catalogs();
+        folders
+    }
+
+    /// Returns the path of an agent's data folder.
+    pub(crate) fn path(&self, name: &Name) -> PathBuf {
+        self.agent_path(name).join(FILES)
+    }
+
+    /// Returns the path of a temporary folder for the files of a program, beside its data folder.
+    pub(crate) fn sent_path(&self, name: &Name) -> PathBuf {
+        self.agent_path(name).join(SENT)
+    }
+
+    /// Returns the catalog of an agent, which is empty if this node has nothing of it.
+    pub(crate) fn catalog(&self, name: &Name) -> Arc<Catalog> {
+        let agent_entry = self.agents.lock().get(name).cloned();
+        agent_entry.map(|agent_entry| Arc::clone(&agent_entry.catalog.read())).unwrap_or_default()
+    }
+
+    /// Returns the catalogs of all agents.
+    pub(crate) fn catalogs(&self) -> Vec<(Name, Arc<Catalog>)> {
+        let agents = self.agents.lock();
+        agents
+            .iter()
+            .map(|(name, entry)| (name.clone(), Arc::clone(&entry.catalog.read())))
+            .collect()
+    }
+
+    /// Returns the time of a snapshot that begins.
+    pub(crate) fn now(&self) -> Wall {
+        (self.wall)()
+    }
+
+    /// Protects the objects that are stored from now on from eviction, until the result is dropped.
+    pub(crate) fn guard(&self) -> EvictionGuard {
+        self.content.guard()
+    }
+
+    /// Returns `true` if an instance that starts from `start` can use the existing folder
+    /// unchanged.
+    pub(crate) fn has_folder_for(&self, name: &Name, start: &DataStart) -> bool {
+        self.catalog(name).has_folder_for(start) && self.path(name).is_dir()
+    }
+
+    /// Prepares the folder for an instance. A folder that descends from `start` is used as it is.
+    /// Otherwise its files are snapshotted, and replaced by those of `start`, which must be in the
+    /// store.
+    ///
+    /// # Errors
+    ///
+    /// The former files cannot be snapshotted, or the new ones cannot be written. No file is lost.
+    pub(crate) fn open(
+        &self,
+        name: &Name,
+        start: &DataStart,
+        exclude: &[String],
+        project: Option<&Project>,
+    ) -> io::Result<DataOutcome> {
+        if self.load_if_missing(name)? {
+            return Err(io::Error::other("it has appeared since this start was planned"));
+        }
+
+        let agent_entry = self.agent_entry(name);
+        let mut folder = agent_entry.folder.lock();
+        let owners = if project.is_some() { FileOwners::Containers } else { FileOwners::Node };
+        let request = FolderRequest { start, exclude, owners };
+        self.expect_owners(name, owners)?;
+
+        self.select_places(name, &mut folder, request, project.unwrap_or(&Project::default()))?;
+        let outcome = self.open_folder(name, &mut folder, request)?;
+        folder.has_instance = true;
+        Ok(outcome)
+    }
+
+    /// Does the same as [`Self::open`] with the present places, and without an instance.
+    fn open_folder(
+        &self,
+        name: &Name,
+        folder: &mut FolderUse,
+        request: FolderRequest<'_>,
+    ) -> io::Result<DataOutcome> {
+        let FolderRequest { start, exclude, .. } = request;
+        let path = self.agent_path(name);
+        let has_files = self.folder_exists(name)? && path.join(FILES).is_dir();
+        // First reconciles the catalog with the presence of the folder on the disk.
+        self.update(name, |catalog| match (&catalog.folder, has_files) {
+            (Some(_), false) => catalog.folder = None,
+            (None, true) => {
+                catalog.adopt_folder(self.node, start.set);
+                catalog.exclude = exclude.to_vec();
+            }
+            (Some(_), true) | (None, false) => {}
+        })?;
+        if has_files && !self.catalog(name).has_folder_for(start) {
+            // Changes that this snapshot finds may turn the folder into a descendant of `start`.
+            let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
+            self.snapshot(name, folder, context)?;
+        }
+
+        let old_catalog = self.catalog(name);
+        let open = |catalog: &mut Catalog| {
+            catalog.open(self.node, start);
+            catalog.exclude = exclude.to_vec();
+        };
+        let mut outcome = DataOutcome::Verified;
+        if old_catalog.has_folder_for(start) {
+            if start.adopts_since.is_some() {
+                // Keeps the files as the earlier version left them. After a failure the folder counts
+                // as behind, and the program still has its files.
+                let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
+                let _reported_later = self.snapshot(name, folder, context);
+            } else if start.trial.is_some() {
+                // A failed trial returns to the last snapshot, which may lack changes made by hand.
+                let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
+                self.snapshot(name, folder, context)?;
+            }
+            let result = self.update(name, open);
+            if old_catalog.folder.as_ref().is_some_and(|folder| folder.is_open()) {
+                // A failed update, as on a full disk, is ignored here, because the stored catalog
+                // already marks the folder as open.
+                outcome = DataOutcome::Done;
+            } else {
+                result?;
+            }
+        } else {
+            self.check_unedited(name)?;
+            self.replace_folder(name, folder, request, open)?;
+        }
+        self.unstash(name, start.set)?;
+        Ok(outcome)
+    }
+
+    /// Replaces the files of a freshly snapshotted folder, and records that by `commit`.
+    fn replace_folder(
+        &self,
+        name: &Name,
+        folder: &mut FolderUse,
+        request: FolderRequest<'_>,
+        commit: impl FnOnce(&mut Catalog),
+    ) -> io::Result<()> {
+        let FolderRequest { start, exclude, owners } = request;
+        let (agent_entry, path) = (self.agent_entry(name), self.agent_path(name));
+        self.check_replaceable(name)?;
+
+        let _guard = self.guard();
+        let staging = agent_entry.staging.lock();
+        let content = start.snapshot.as_ref().map(|snapshot| snapshot.files.content);
+        self.write_staged(name, content)?;
+        self.restore_owners(name, content, owners)?;
+        if path.join(FILES).is_dir() {
+            self.check_saved(name, folder)?;
+        }
+        if let Some(snapshot) = &start.snapshot {
+            self.write_places(name, folder, snapshot, exclude)?;
+        }
+
+        // After a crash between the two renames, the catalog names a missing folder.
+        // `load_catalogs` or `repair_places` repairs that.
+        self.stash_unsaved(name, exclude)?;
+        self.remove(&path.join(DISCARDED))?;
+        rename_away(&path, FILES)?;
+        self.update(name, commit)?;
+        fs::rename(path.join(STAGED), path.join(FILES))?;
+        covey_os::folder::sync(&path)?;
+        folder.scanned = content;
+        drop(staging);
+
+        self.repair_places(name)?;
+        self.remove(&path.join(DISCARDED))?;
+        self.reset_owners(name, owners)
+    }
+
+    /// Checks that nothing has written to the folder since its last snapshot, or still does. Staging
+    /// can take minutes, in which a person may copy files in.
+    fn check_saved(&self, name: &Name, folder: &mut FolderUse) -> io::Result<()> {
+        self.check_unused(name)?;
+
+        let _guard = self.guard();
+        let files = self.scan_folder(name, folder)?;
+        if self.catalog(name).is_unchanged(&files) {
+            Ok(())
+        } else {
+            Err(io::Error::other("another program is changing its files"))
+        }
+    }
+
+    /// Turns a closed folder into the staged files, provided that it still equals `version`,
+    /// and that [`Self::check_unused`] passes. A folder with places loses their grants instead.
+    pub(crate) fn retire(&self, name: &Name, version: &Version) -> io::Result<()> {
+        let agent_entry = self.agent_entry(name);
+        let path = self.agent_path(name);
+        let mut folder = agent_entry.folder.lock();
+        let can_retire = || {
+            let catalog = self.catalog(name);
+            catalog.folder.as_ref().is_some_and(|record| {
+                (!record.is_open() || self.has_grants(name)) && record.version == *version
+            })
+        };
+        if folder.has_instance || !can_retire() || self.check_unused(name).is_err() {
+            return Ok(());
+        }
+        if self.has_grants(name) {
+            return self.end_grants(name, &mut folder);
+        }
+
+        self.snapshot(
+            name,
+            &mut folder,
+            SnapshotContext::without_instance(SnapshotCause::Stopped),
+        )?;
+        // Checks again, because the snapshot may have found changes and advanced the version.
+        if can_retire() {
+            let _staging = agent_entry.staging.lock();
+            self.stash_unsaved(name, &[])?;
+            self.remove(&path.join(STAGED))?;
+            fs::rename(path.join(FILES), path.join(STAGED))?;
+            covey_os::folder::sync(&path)?;
+            self.update(name, |catalog| catalog.folder = None)?;
+
+            // A shell follows the rename. Its writes have to fail, because staging would erase them.
+            if writers::is_entered(&path.join(STAGED)) {
+                self.remove(&path.join(STAGED))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds a snapshot of another node, all of whose files are in the store.
+    pub(crate) fn add(&self, name: &Name, snapshot: DataSnapshot) -> io::Result<()> {
+        self.update(name, |catalog| catalog.add(snapshot)).map(drop)
+    }
+
+    /// Records the files from before a failed trial as a new snapshot, which sets `start` aside.
+    /// Returns the start from that snapshot, or `start` itself if it undoes no trial.
+    pub(crate) fn undo_trial(&self, name: &Name, mut start: DataStart) -> io::Result<DataStart> {
+        let Some(trial) = start.trial_to_undo() else { return Ok(start) };
+        let _guard = self.guard();
+        let files = trial.before.map_or_else(|| self.store_empty_folder(name), Ok)?;
+        // The files of the failed version are no writes that a person has to decide about.
+        if let Some(last) = &start.snapshot
+            && self
+                .content
+                .differs_only_in_program(files.content, last.files.content)
+                .unwrap_or(false)
+        {
+            start.fork = Some(last.version.position());
+        }
+        let context = SnapshotContext::without_instance(SnapshotCause::Restored);
+        let capture = self.capture(files, context)?;
+        self.update(name, |catalog| start = catalog.undo_trial(self.node, &start, &capture))?;
+        Ok(start)
+    }
+
+    fn store_empty_folder(&self, name: &Name) -> io::Result<SnapshotFiles> {
+        let agent_entry = self.agent_entry(name);
+        let _staging = agent_entry.staging.lock();
+        self.write_staged(name, None)?;
+        let path = self.agent_path(name).join(STAGED);
+        self.content.put_data(name, &path, &[], None).map(files_of).map_err(io::Error::other)
+    }
+
+    /// Keeps the files of a snapshot ready, so that a start writes only later changes. Does nothing
+    /// while the folder is in use, or if the files would take the reserve of the disk.
+    pub(crate) fn stage(&self, name: &Name, files: SnapshotFiles) -> io::Result<()> {
+        let agent_entry = self.agent_entry(name);
+        let staged_path = self.agent_path(name).join(STAGED);
+        let _staging = agent_entry.staging.lock();
+        if self.catalog(name).folder.as_ref().is_some_and(|folder| folder.is_open()) {
+            return Ok(());
+        }
+        let needed_bytes =
+            if staged_path.is_dir() || self.has_grants(name) { 0 } else { files.size };
+        self.stage_with_room(name, files.content, needed_bytes)
+    }
+
+    /// Stages a tree, unless it would take the reserve of the disk. The caller holds the staging lock.
+    fn stage_with_room(
+        &self,
+        name: &Name,
+        content: ContentId,
+        needed_bytes: u64,
+    ) -> io::Result<()> {
+        let has_room = |needed_bytes: u64| {
+            let room = volume::usable_room(&self.root);
+            room.is_none_or(|(free, total)| {
+                free.saturating_sub(needed_bytes) > volume::reserve(total)
+            })
+        };
+        let result =
+            if has_room(needed_bytes) { self.write_staged(name, Some(content)) } else { Ok(()) };
+        if result.is_err() || !has_room(0) {
+            self.remove(&self.agent_path(name).join(STAGED))?;
+        }
+        result
+    }
+
+    /// Deletes the staged files.
+    pub(crate) fn unstage(&self, name: &Name) -> io::Result<()> {
+        let agent_entry = self.agent_entry(name);
+        let _staging = agent_entry.staging.lock();
+        self.remove(&self.agent_path(name).join(STAGED))
+    }
+
+    /// Changes the catalog of an agent durably.
+    ///
+    /// New trees are kept in the store before the catalog is written, and dropped trees are
+    /// released afterwards. After a crash, the catalog therefore never names a tree that the store
+    /// has released.
+    pub(crate) fn update(
+        &self,
+        name: &Name,
+        change: impl FnOnce(&mut Catalog),
+    ) -> io::Result<Arc<Catalog>> {
+        self.load_if_missing(name)?;
+        let agent_entry = self.agent_entry(name);
+        let path = self.agent_path(name);
+        let _writing = agent_entry.writing.lock();
+        let old_catalog = Arc::clone(&agent_entry.catalog.read());
+        let mut catalog = Catalog::clone(&old_catalog);
+        change(&mut catalog);
+        if catalog == *old_catalog {
+            return Ok(old_catalog);
+        }
+        catalog.revision += 1;
+        catalog.has_originals = self.has_grants(name);
+        self.name_links(name, &old_catalog, &mut catalog);
+        let owner = owner_of(name);
+        let old_trees = snapshot_trees(&old_catalog);
+        let new_trees = snapshot_trees(&catalog);
+        let all_trees: Vec<ContentId> = old_trees
+            .iter()
+            .chain(new_trees.iter().filter(|tree| !old_trees.contains(tree)))
+            .copied()
+            .collect();
+
+        create_private(&path)?;
+        if old_catalog.revision == 0 {
+            // Kept trees without a catalog count as a loss, so no crash may leave that state.
+            volume::replace(&path.join(CATALOG), &serde_json::to_vec(&*old_catalog)?)?;
+            self.root.ancestors().take(2).try_for_each(covey_os::folder::sync)?;
+        }
+        if all_trees != old_trees {
+            self.content.keep(&owner, &all_trees).map_err(io::Error::other)?;
+        }
+        crash_point();
+        volume::replace(&path.join(CATALOG), &serde_json::to_vec(&catalog)?)?;
+        crash_point();
+        let catalog = Arc::new(catalog);
+        *agent_entry.catalog.write() = Arc::clone(&catalog);
+        if all_trees.iter().any(|content| !new_trees.contains(content))
+            && let Err(error) = self.content.keep(&owner, &new_trees)
+        {
+            tracing::warn!(agent = %name, %error, "files of a deleted snapshot stay until the next one");
+        }
+        Ok(catalog)
+    }
+
+    /// Makes the staged files equal to `content` without its places, or empty.
+    fn write_staged(&self, name: &Name, content: Option<ContentId>) -> io::Result<()> {
+        let staged_path = self.agent_path(name).join(STAGED);
+        if content.is_none() {
+            self.remove(&staged_path)?;
+        }
+        create_private(&staged_path)?;
+        let Some(content) = content else { return Ok(()) };
+
+        let _guard = self.guard();
+        let content = self.own_part(name, content)?;
+        self.reclaiming(&staged_path, || match self.content.update_folder(content, &staged_path) {
+            Err(error @ ContentError::Missing(_)) => {
+                Err(io::Error::new(io::ErrorKind::InvalidData, error))
+            }
+            Err(ContentError::Io(error)) if error.kind() == io::ErrorKind::PermissionDenied => {
+                Err(error)
+            }
+            result => result.map_err(io::Error::other),
+        })
+    }
+
+    fn agent_entry(&self, name: &Name) -> Arc<AgentEntry> {
+        Arc::clone(self.agents.lock().entry(name.clone()).or_default())
+    }
+
+    fn agent_path(&self, name: &Name) -> PathBuf {
+        self.root.join(name.as_str().replace('/', "+"))
+    }
+}
+
+/// Returns the owner of an agent's snapshots in the content store.
+fn owner_of(name: &Name) -> String {
+    format!("{OWNER_PREFIX}{name}")
+}
+
+fn snapshot_trees(catalog: &Catalog) -> Vec<ContentId> {
+    let mut trees: Vec<ContentId> = Vec::new();
+    let next_base = catalog.trial.and_then(|trial| trial.before).map(|files| files.content);
+    let prepared = catalog.replacement.and_then(|stage| stage.prepared_tree());
+    for tree in
+        catalog.snapshots.iter().flat_map(DataSnapshot::trees).chain(next_base).chain(prepared)
+    {
+        if !trees.contains(&tree) {
+            trees.push(tree);
+        }
+    }
+    trees
+}
+
+fn files_of(summary: StoredFolder) -> SnapshotFiles {
+    let StoredFolder { content, digest, size, files } = summary;
+    SnapshotFiles { content, digest, size, count: files }
+}
+
+/// Durably renames `folder` to `DISCARDED`, if it exists. That name must be free.
+fn rename_away(agent_dir: &Path, folder: &str) -> io::Result<()> {
+    match fs::rename(agent_dir.join(folder), agent_dir.join(DISCARDED)) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        result => result.and_then(|()| covey_os::folder::sync(agent_dir)),
+    }
+}

@@ -1,0 +1,121 @@
+//! Access to files of other users, which the containers of a project write.
+//!
+//! A node without root reads such a folder through the proxy. It writes and deletes only staged and
+//! discarded files, which it first reclaims if they belong to others. The owners are restored before
+//! the staged files become the folder, so a folder in use never has wrong owners.
+
+use std::{
+    fmt::Debug,
+    fs::{self, File},
+    io::{self, ErrorKind},
+    path::Path,
+};
+
+use covey_blobs::FileProxy;
+use covey_os::folder;
+use covey_types::{ContentId, Name};
+
+use super::{DataFolders, STAGED};
+
+/// Name of an empty file in the directory of an agent whose folder may have files of other users.
+/// Stored on the disk, because a folder is also read while no specification is known.
+const FOREIGN: &str = "foreign";
+
+/// Users who own the files of a data folder.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum FileOwners {
+    /// The user of the node, whose id may differ between computers.
+    Node,
+    /// Users of containers, whose ids are the same on all computers.
+    Containers,
+}
+
+/// Provider of the proxy for files of other users.
+pub(crate) trait ProxySource: Debug + Send + Sync {
+    /// Returns the proxy for `root`, and starts it unless it runs. Must be called on a blocking
+    /// thread of the runtime.
+    fn running(&self, root: &Path) -> io::Result<FileProxy>;
+}
+
+impl DataFolders {
+    /// Deletes a folder below the root, also one with files of other users.
+    pub(crate) fn remove(&self, path: &Path) -> io::Result<()> {
+        self.reclaiming(path, || folder::remove(path))
+    }
+
+    /// Runs an operation on the folder `path`. If it is denied, reclaims the folder and runs it again.
+    pub(super) fn reclaiming(
+        &self,
+        path: &Path,
+        operation: impl Fn() -> io::Result<()>,
+    ) -> io::Result<()> {
+        match (operation(), &self.proxy) {
+            (Err(error), Some(proxy)) if error.kind() == ErrorKind::PermissionDenied => {
+                let result = proxy.running(&self.root).and_then(|proxy| proxy.reclaim(path));
+                result.map_err(|cause| io::Error::other(format!("{error}; {cause}")))?;
+                operation()
+            }
+            (result, _) => result,
+        }
+    }
+
+    /// Returns the proxy through which the folder of an agent must be read, if it needs one.
+    pub(super) fn proxy_for(&self, name: &Name) -> io::Result<Option<FileProxy>> {
+        match &self.proxy {
+            Some(proxy) if self.agent_path(name).join(FOREIGN).try_exists()? => {
+                proxy.running(&self.root).map(Some)
+            }
+            Some(_) | None => Ok(None),
+        }
+    }
+
+    /// Returns the proxy, if the node needs one for files of other users.
+    pub(super) fn running_proxy(&self) -> io::Result<Option<FileProxy>> {
+        self.proxy.as_ref().map(|proxy| proxy.running(&self.root)).transpose()
+    }
+
+    /// Records durably that containers are about to write to the folder. Fails if the node could not
+    /// take snapshots of their files.
+    pub(super) fn expect_owners(&self, name: &Name, owners: FileOwners) -> io::Result<()> {
+        let path = self.agent_path(name);
+        if owners == FileOwners::Node {
+            return Ok(());
+        }
+        if !path.join(FOREIGN).try_exists()? {
+            folder::create_private(&path)?;
+            File::create(path.join(FOREIGN))?;
+            folder::sync(&path)?;
+        }
+        self.proxy_for(name).map(drop)
+    }
+
+    /// Gives the staged files the owners that the snapshot `content` records.
+    pub(super) fn restore_owners(
+        &self,
+        name: &Name,
+        content: Option<ContentId>,
+        owners: FileOwners,
+    ) -> io::Result<()> {
+        let Some(proxy) = self.proxy_for(name)? else { return Ok(()) };
+        let staged = self.agent_path(name).join(STAGED);
+        match (owners, content) {
+            (FileOwners::Containers, Some(content)) => {
+                let _guard = self.guard();
+                let content = self.own_part(name, content)?;
+                proxy.restore_owners(&self.content, content, &staged).map_err(io::Error::other)
+            }
+            (FileOwners::Containers, None) => Ok(()),
+            // Files of an earlier project of the same name may be among the staged files.
+            (FileOwners::Node, _) => proxy.reclaim(&staged),
+        }
+    }
+
+    /// Records that a newly replaced folder has no files of other users, if that is so.
+    pub(super) fn reset_owners(&self, name: &Name, owners: FileOwners) -> io::Result<()> {
+        let marker = self.agent_path(name).join(FOREIGN);
+        if owners == FileOwners::Node && marker.try_exists()? {
+            fs::remove_file(marker)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,279 @@
+//! Places: folders, files and engine volumes of this computer that are parts of a data folder.
+//!
+//! A place needs a grant, which only a request on this computer makes. A specification selects among
+//! the grants, and a snapshot only fills them. No place is ever renamed, deleted or emptied.
+
+mod disk;
+mod filling;
+mod granting;
+mod links;
+mod offers;
+mod opening;
+#[cfg(test)]
+#[cfg(target_os = "linux")]
+mod tests;
+mod writing;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    io::{self, ErrorKind},
+    path::{Path, PathBuf},
+};
+
+use covey_blobs::{OutsideFiles, OutsidePlace, PathKind, PathProbe};
+use covey_os::{folder, mount_table::MountTable, volume};
+use covey_types::{Name, agent::DataSetId};
+use serde::{Deserialize, Serialize};
+
+pub(crate) use self::granting::data_sources;
+pub use self::offers::GrantNeed;
+pub(super) use self::opening::FolderRequest;
+use self::{disk::DiskIdentity, writing::WriteIntent};
+use super::DataFolders;
+
+/// Name of the [`PlaceRecord`] in the directory of its agent.
+const RECORD: &str = "places.json";
+/// Name of the file with the stamps of the last scans.
+pub(super) const STAMPS: &str = "stamps";
+
+/// Function that fails if a running container can write to one of the paths. Blocks.
+pub(crate) type ContainerCheck = fn(&[PathBuf]) -> io::Result<()>;
+
+/// Permission to use a folder or file of this computer as a part of a data folder.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PlaceGrant {
+    /// Relative path in the data folder, and so in its snapshots.
+    pub data_path: String,
+    /// Path on this computer, without symbolic links.
+    pub path: PathBuf,
+    /// Name of the engine's volume with these files.
+    pub volume: Option<String>,
+    kind: PathKind,
+    disk: DiskIdentity,
+    /// Paths in the data folder that may be written, with all below them.
+    permitted: BTreeSet<String>,
+    /// Permitted paths that the stack mounts with write access. Only these are written.
+    writable: BTreeSet<String>,
+    /// `true` if the data lay in the node's own folder at the time of the grant. It may then move
+    /// into the empty place, also for a read-only mount.
+    may_fill: bool,
+}
+
+/// Grants by their path in the data folder.
+type Grants = BTreeMap<String, PlaceGrant>;
+
+/// Durable record of the grants for one agent.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct PlaceRecord {
+    /// Grants that the next start with these mounts takes in.
+    offered: Grants,
+    /// Data set of the offered grants; `None` until the request that made them has ended.
+    offered_set: Option<DataSetId>,
+    /// Data set of the other grants.
+    set: Option<DataSetId>,
+    /// Parts of the data folder.
+    active: Grants,
+    /// Former parts, which an earlier version of the stack would use again.
+    dormant: Grants,
+    /// Write to the places that has begun, and not ended.
+    intent: Option<WriteIntent>,
+    /// Places that have yet to get their files from the snapshot of the data folder.
+    #[serde(default)]
+    unfilled: BTreeSet<String>,
+}
+
+impl PlaceGrant {
+    /// Returns `true` if the stack may change files of the place.
+    #[must_use]
+    pub fn is_writable(&self) -> bool {
+        !self.writable.is_empty()
+    }
+
+    /// Returns `true` if a path in the data folder may be written.
+    fn permits(&self, path: &str) -> bool {
+        self.permitted.iter().any(|scope| Path::new(path).starts_with(scope))
+    }
+
+    /// Checks that the place is where it was granted.
+    fn locate(&self, files: &OutsideFiles) -> io::Result<OutsidePlace> {
+        let probe = self.probe(files)?;
+        self.check_kind(&probe)?;
+
+        let table = MountTable::read();
+        let writable: Vec<&str> = self.writable.iter().map(String::as_str).collect();
+        let mount_points: Vec<PathBuf> = table.below(&self.path).map(Path::to_owned).collect();
+        OutsidePlace::new(&self.data_path, probe, &writable, &mount_points)
+            .map_err(io::Error::other)
+    }
+
+    /// Describes the path of the place; fails if it leads through a link, or to another disk.
+    fn probe(&self, files: &OutsideFiles) -> io::Result<PathProbe> {
+        // An automounter serves only processes of its own mount namespace.
+        let _mounted = fs::metadata(self.path.join("."));
+        let probe = files.probe(&self.path, 0)?;
+
+        self.check_path(&probe)?;
+        self.disk.check(&DiskIdentity::of(&probe, &MountTable::read()), &self.path)?;
+        Ok(probe)
+    }
+
+    fn check_path(&self, probe: &PathProbe) -> io::Result<()> {
+        if probe.path == self.path {
+            return Ok(());
+        }
+        Err(io::Error::other(format!(
+            "the mount of {} now leads to {}, and Covey doesn't follow new links. Put the files \
+             back, or write the new path into the compose file and apply it",
+            self.path.display(),
+            probe.path.display()
+        )))
+    }
+
+    fn check_kind(&self, probe: &PathProbe) -> io::Result<()> {
+        if probe.kind == self.kind {
+            return Ok(());
+        }
+
+        let kind = if self.kind == PathKind::File { "file" } else { "folder" };
+        let place = match &self.volume {
+            Some(name) => format!("the volume {name}"),
+            None => format!("the {kind} {}", self.path.display()),
+        };
+        let remedy = if probe.kind != PathKind::Missing {
+            "Move away what is at its path now"
+        } else if self.may_recreate() {
+            "Put it back, or restore a snapshot. If the stack is on another computer, create it empty"
+        } else {
+            "Put it back, or download it from a snapshot"
+        };
+        Err(io::Error::other(format!("{place} is missing. {remedy}")))
+    }
+}
+
+impl DataFolders {
+    /// Returns the grants of the places that are parts of an agent's data folder.
+    pub(crate) fn grants(&self, name: &Name) -> io::Result<Vec<PlaceGrant>> {
+        Ok(self.place_record(name)?.active.into_values().collect())
+    }
+
+    /// Returns `true` if the data folder of an agent has places, or if that is unknown.
+    pub(crate) fn has_grants(&self, name: &Name) -> bool {
+        !self.grants(name).is_ok_and(|grants| grants.is_empty())
+    }
+
+    /// Returns the paths in the data folder that lie in place, or did so under an earlier version.
+    pub(crate) fn granted_paths(&self, name: &Name) -> io::Result<Vec<String>> {
+        let record = self.place_record(name)?;
+        Ok(record.active.into_keys().chain(record.dormant.into_keys()).collect())
+    }
+
+    /// Returns the places of a data folder; fails if one of them, or its disk, is missing.
+    pub(crate) fn places(&self, name: &Name) -> io::Result<Vec<OutsidePlace>> {
+        self.locate(&self.place_record(name)?.active)
+    }
+
+    /// Runs an operation with the rights of the node, and after a denial with those of the proxy.
+    pub(crate) fn reach<T>(
+        &self,
+        operation: impl Fn(&OutsideFiles) -> io::Result<T>,
+    ) -> io::Result<T> {
+        match operation(&OutsideFiles::new(None)?) {
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => {
+                operation(&self.outside()?)
+            }
+            result => result,
+        }
+    }
+
+    /// Returns access to the files of the computer, through the proxy if the node needs one.
+    pub(crate) fn outside(&self) -> io::Result<OutsideFiles> {
+        OutsideFiles::new(self.running_proxy()?.as_ref())
+    }
+
+    /// Checks that no container and no process writes to the writable places of a data folder.
+    pub(super) fn check_places_unused(&self, name: &Name) -> io::Result<()> {
+        let places = self.places(name)?;
+        self.check_no_container(&places)?;
+
+        let mut writable = places.iter().filter(|place| place.is_writable());
+        writable.try_for_each(|place| self.outside()?.check_unused(place))
+    }
+
+    /// Returns the mount points of other file systems within the places, which no snapshot has.
+    pub(super) fn inner_mounts(&self, name: &Name) -> Vec<PathBuf> {
+        let below = |grant: PlaceGrant| -> Vec<PathBuf> {
+            MountTable::read().below(&grant.path).map(Path::to_owned).collect()
+        };
+        let grants = self.grants(name).unwrap_or_default();
+        let is_granted = |point: &PathBuf| grants.iter().any(|grant| grant.path == *point);
+        grants.iter().cloned().flat_map(below).filter(|point| !is_granted(point)).collect()
+    }
+
+    fn check_no_container(&self, places: &[OutsidePlace]) -> io::Result<()> {
+        let writable = places.iter().filter(|place| place.is_writable());
+        let paths: Vec<PathBuf> = writable.map(|place| place.path().to_owned()).collect();
+        if paths.is_empty() { Ok(()) } else { (self.container_check)(&paths) }
+    }
+
+    fn locate(&self, grants: &Grants) -> io::Result<Vec<OutsidePlace>> {
+        if grants.is_empty() {
+            return Ok(Vec::new());
+        }
+
+        let files = self.outside()?;
+        grants.values().map(|grant| grant.locate(&files)).collect()
+    }
+
+    fn place_record(&self, name: &Name) -> io::Result<PlaceRecord> {
+        let path = self.agent_path(name).join(RECORD);
+        match fs::read(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(PlaceRecord::default()),
+            text => serde_json::from_slice(&text?).map_err(|error| {
+                io::Error::other(format!("{} is damaged: {error}", path.display()))
+            }),
+        }
+    }
+
+    /// Changes the record durably.
+    fn update_places(&self, name: &Name, change: impl FnOnce(&mut PlaceRecord)) -> io::Result<()> {
+        self.load_if_missing(name)?;
+        let agent_entry = self.agent_entry(name);
+        let _writing = agent_entry.writing.lock();
+
+        let former = self.place_record(name)?;
+        let mut record = former.clone();
+        change(&mut record);
+        if record == former {
+            return Ok(());
+        }
+
+        let path = self.agent_path(name);
+        if former == PlaceRecord::default() {
+            folder::create_private(&path)?;
+            self.root.ancestors().take(2).try_for_each(folder::sync)?;
+        }
+        crash_point();
+        volume::replace(&path.join(RECORD), &serde_json::to_vec(&record)?)?;
+        crash_point();
+        Ok(())
+    }
+}
+
+/// Creates the parents of the places in `data_folder`, which a tree needs.
+fn create_parents(data_folder: &Path, grants: &Grants) -> io::Result<()> {
+    for parent in grants.keys().filter_map(|key| Path::new(key).parent()) {
+        let parent = data_folder.join(parent);
+        if parent.is_symlink() {
+            return Err(io::Error::other(format!("{} has to be a folder", parent.display())));
+        }
+        fs::create_dir_all(parent)?;
+    }
+    Ok(())
+}
+
+/// Marks a moment at which tests cut the power.
+pub(super) fn crash_point() {
+    #[cfg(all(test, target_os = "linux"))]
+    tests::cut_power_if_due();
+}

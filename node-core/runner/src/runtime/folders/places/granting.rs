@@ -1,0 +1,267 @@
+//! New grants, and the copy of their files while another program still uses them.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io,
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use covey_blobs::{CopyProgress, PathKind, ScanSource};
+use covey_os::mount_table::MountTable;
+use covey_types::{Name, agent::Project};
+
+use super::{DiskIdentity, Grants, PlaceGrant, STAMPS, create_parents};
+use crate::runtime::folders::DataFolders;
+
+/// Name of the empty folder that stands for the data folder during a pre-copy.
+const PRECOPY: &str = "precopy";
+
+/// Source of mounts that can be a place.
+#[derive(Clone, Debug)]
+pub(crate) struct DataSource<'a> {
+    /// Name of a volume in the project, or absolute path.
+    pub(crate) source: &'a str,
+    /// Paths in the data folder that services may change.
+    pub(super) writable: BTreeSet<String>,
+}
+
+/// Returns the outermost data mounts of a project, by their path in the data folder.
+pub(crate) fn data_sources(project: &Project) -> BTreeMap<String, DataSource<'_>> {
+    let mounted = project.mount_sources();
+    // A volume that only an image declares has a record, but no mount.
+    let recorded = project.mounts.keys().map(String::as_str).filter(|it| !it.starts_with('/'));
+
+    let mut sources = BTreeMap::new();
+    for inner in mounted.iter().copied().chain(recorded) {
+        let (source, _) = project.data_root_of(inner);
+        let Some(key) = project.data_path(source) else { continue };
+
+        let root = sources.entry(key).or_insert(DataSource { source, writable: BTreeSet::new() });
+        if project.writes_to(inner) || !mounted.contains(inner) {
+            root.writable.extend(project.data_path(inner));
+        }
+    }
+    sources
+}
+
+impl DataFolders {
+    /// Grants the bind mounts of a project that are data, and the volumes whose folders are in
+    /// `volumes`, by source.
+    pub(crate) fn grant(
+        &self,
+        name: &Name,
+        project: &Project,
+        volumes: &BTreeMap<String, PathBuf>,
+    ) -> io::Result<()> {
+        let record = self.place_record(name)?;
+        let mut grants = Grants::new();
+        for (data_path, DataSource { source, writable }) in data_sources(project) {
+            let (path, volume) = match volumes.get(source) {
+                Some(path) => (path.clone(), Some(project.engine_source(source).to_owned())),
+                None if source.starts_with('/') => (source.into(), None),
+                None => continue,
+            };
+
+            let request = PlaceGrant {
+                data_path: data_path.clone(),
+                path,
+                volume,
+                kind: PathKind::Missing,
+                disk: DiskIdentity::default(),
+                permitted: writable.clone(),
+                writable,
+                may_fill: self.has_own_copy(name, &record, &data_path),
+            };
+            let grant = self.examine(name, request, record.active.get(&data_path))?;
+            grants.insert(data_path, grant);
+        }
+        check_separate_volumes(&grants)?;
+
+        self.update_places(name, |record| {
+            for (key, grant) in &grants {
+                if let Some(active) = record.active.get_mut(key) {
+                    active.path.clone_from(&grant.path);
+                    active.disk = grant.disk.clone();
+                }
+            }
+            // All are offered, because the active ones may belong to a removed stack of this name.
+            record.offered.extend(grants);
+            record.offered_set = None;
+        })
+    }
+
+    /// Makes the places dormant that are gone, and that `project` does not mount. Returns `true` if
+    /// there were any.
+    pub(crate) fn drop_missing_places(&self, name: &Name, project: &Project) -> io::Result<bool> {
+        let agent_entry = self.agent_entry(name);
+        let _folder = agent_entry.folder.lock();
+        let record = self.place_record(name)?;
+        let used = record.used_by(project)?;
+
+        let mut missing = record.active;
+        missing.retain(|key, _| !used.contains_key(key));
+        if missing.is_empty() || record.intent.is_some() || self.catalog(name).is_folder_outdated()
+        {
+            return Ok(false);
+        }
+
+        let files = self.outside()?;
+        missing.retain(|_, grant| grant.locate(&files).is_err());
+        self.update_places(name, |record| {
+            record.active.retain(|key, _| !missing.contains_key(key));
+            record.dormant.extend(missing.clone());
+        })?;
+        Ok(!missing.is_empty())
+    }
+
+    /// Withdraws the grants that no start has taken in, and frees their pre-copy.
+    pub(crate) fn revoke(&self, name: &Name) -> io::Result<()> {
+        self.update_places(name, |record| record.offered.clear())?;
+        self.free_precopy(name)
+    }
+
+    /// Stores the files of the offered places, so that their first snapshot reads only later changes.
+    pub(crate) fn precopy(&self, name: &Name, progress: &Arc<CopyProgress>) -> io::Result<()> {
+        let record = self.place_record(name)?;
+        let (mut grants, mut added) = (record.active, record.offered);
+        added.retain(|key, _| !grants.contains_key(key));
+        if added.is_empty() {
+            return Ok(());
+        }
+        if self.catalog(name).snapshots.is_empty() {
+            self.check_room(name, &added)?;
+        }
+
+        // The stamps of the other places must outlast this scan.
+        grants.retain(|_, grant| self.outside().and_then(|files| grant.locate(&files)).is_ok());
+        grants.append(&mut added);
+        let [folder, stamp_file] = [PRECOPY, STAMPS].map(|file| self.agent_path(name).join(file));
+        create_parents(&folder, &grants)?;
+
+        let (proxy, catalog) = (self.running_proxy()?, self.catalog(name));
+        let source = ScanSource {
+            folder: &folder,
+            exclude: &catalog.exclude,
+            proxy: proxy.as_ref(),
+            places: &self.locate(&grants)?,
+            stamp_file: Some(&stamp_file),
+            progress: Some(progress),
+        };
+        let _guard = self.guard();
+        let stored = self.content.scan_data(name, source, None).map_err(io::Error::other)?;
+        self.content.keep(&precopy_owner(name), &[stored.content]).map_err(io::Error::other)?;
+        self.remove(&folder)
+    }
+
+    pub(super) fn free_precopy(&self, name: &Name) -> io::Result<()> {
+        self.content.release(&precopy_owner(name)).map_err(io::Error::other)
+    }
+
+    /// Completes a grant from the files. Creates a missing place, unless it is the `active` one.
+    fn examine(
+        &self,
+        name: &Name,
+        grant: PlaceGrant,
+        active: Option<&PlaceGrant>,
+    ) -> io::Result<PlaceGrant> {
+        let refuse = |reason: &str| {
+            io::Error::other(format!("{} cannot be data: {reason}", grant.path.display()))
+        };
+        let files = self.outside()?;
+        let mut probe = match active {
+            Some(_) => files.probe(&grant.path, 0)?,
+            None => self.resolve_path(&grant.path)?,
+        };
+        let table = MountTable::read();
+        let disk = DiskIdentity::of(&probe, &table);
+
+        let own = files.probe(&self.root, 0)?.path;
+        if own.starts_with(&probe.path) || probe.path.starts_with(&own) {
+            return Err(refuse("it overlaps Covey's own folder"));
+        }
+        if let Some(point) = table.missing_above(&probe.path) {
+            return Err(refuse(&format!("the disk at {} is not mounted", point.display())));
+        }
+
+        // People move the whole folder of their engine, with all volumes. Any other link to a
+        // volume may come from a container or a snapshot.
+        let may_move = grant.volume.as_ref().is_some_and(|volume| {
+            probe.links.is_empty() || probe.path.ends_with(format!("{volume}/_data"))
+        });
+        let is_moved = |active: &PlaceGrant| {
+            may_move && active.volume == grant.volume && active.path != probe.path
+        };
+        if let Some(active) = active.filter(|active| !is_moved(active)) {
+            active.check_path(&probe)?;
+            active.disk.check_mounted(&disk, &active.path)?;
+            active.check_kind(&probe)?;
+        }
+
+        match probe.kind {
+            PathKind::Folder | PathKind::File => {}
+            PathKind::Special => return Err(refuse("it is a socket, a pipe or a device")),
+            PathKind::Missing if grant.volume.is_some() => {
+                return Err(refuse("the engine keeps this volume where Covey cannot see it"));
+            }
+            PathKind::Missing if self.own_kind(name, &grant) == PathKind::File => {
+                probe.path.parent().map_or(Ok(()), |parent| files.create_folder(parent))?;
+                files.write(&probe.path, &[])?;
+                probe.kind = PathKind::File;
+            }
+            PathKind::Missing => {
+                files.create_folder(&probe.path)?;
+                probe.kind = PathKind::Folder;
+            }
+        }
+        Ok(PlaceGrant { path: probe.path, kind: probe.kind, disk, ..grant })
+    }
+
+    /// Refuses places that the store has no room for, before hours of copying.
+    fn check_room(&self, name: &Name, grants: &Grants) -> io::Result<()> {
+        let files = self.outside()?;
+        let size_of = |path: &Path| files.probe(path, u64::MAX).map(|probe| probe.size);
+        let size = grants.values().map(|grant| size_of(&grant.path)).sum::<io::Result<u64>>()?;
+
+        // An earlier attempt may have stored most of the files.
+        let is_first = !self.agent_path(name).join(STAMPS).exists();
+        let deficit = self.content.deficit(size).map_err(io::Error::other)?;
+        if is_first && deficit > 0 {
+            return Err(io::Error::other(format!(
+                "there is no room for a snapshot of its {} MiB. Free {} MiB on the disk of {}, \
+                 raise the setting `content.quota`, or let a large mount stay here",
+                size.div_ceil(1 << 20),
+                deficit.div_ceil(1 << 20),
+                self.root.display()
+            )));
+        }
+        Ok(())
+    }
+}
+
+fn precopy_owner(name: &Name) -> String {
+    format!("precopy/{name}")
+}
+
+/// Refuses a volume whose folder overlaps another place. A snapshot would have two versions of the
+/// same files, and writing one could make the other unreachable.
+fn check_separate_volumes(grants: &Grants) -> io::Result<()> {
+    let writable = || grants.values().filter(|grant| grant.is_writable());
+
+    for grant in writable() {
+        let Some(volume) = &grant.volume else { continue };
+        let overlaps = |other: &&PlaceGrant| {
+            other.volume != grant.volume
+                && (other.path.starts_with(&grant.path) || grant.path.starts_with(&other.path))
+        };
+        if let Some(other) = writable().find(overlaps) {
+            return Err(io::Error::other(format!(
+                "the volume {volume} shares its files with {}. Mount its folder {} by that path, \
+                 or let the inner of the two stay here",
+                other.path.display(),
+                grant.path.display()
+            )));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,359 @@
+//! Changes of the set of places: at a start with other mounts, and at the end of a data set.
+
+use std::{collections::BTreeSet, io};
+
+use covey_blobs::{PathKind, ScanSource};
+use covey_types::{
+    Name,
+    agent::{DataSetId, DataStart, Project, SnapshotCause},
+};
+
+use super::{Grants, PlaceGrant, PlaceRecord, data_sources};
+use crate::runtime::folders::{
+    DISCARDED, DataFolders, FILES, FileOwners, FolderUse, SnapshotContext, files_of, rename_away,
+};
+
+/// State to which a data folder is brought.
+#[derive(Clone, Copy, Debug)]
+pub(in crate::runtime::folders) struct FolderRequest<'a> {
+    pub(in crate::runtime::folders) start: &'a DataStart,
+    pub(in crate::runtime::folders) exclude: &'a [String],
+    pub(in crate::runtime::folders) owners: FileOwners,
+}
+
+impl PlaceRecord {
+    /// Returns the grant that a start would use for a path of the data folder.
+    pub(super) fn grant_of(&self, key: &str) -> Option<PlaceGrant> {
+        let offer = self.offered.get(key);
+        let mut grant = self.active.get(key).or(offer).or(self.dormant.get(key))?.clone();
+        grant.permitted.extend(offer.into_iter().flat_map(|offer| offer.permitted.clone()));
+        Some(grant)
+    }
+
+    /// Withdraws the offered grants if they were made for another data set than `set`.
+    pub(super) fn drop_offers_unless_for(&mut self, set: DataSetId) {
+        if self.offered_set.take_if(|own| *own != set).is_some() {
+            self.offered.clear();
+        }
+    }
+
+    /// Returns the grants that `project` uses; fails if it needs more rights than they give.
+    pub(super) fn used_by(&self, project: &Project) -> io::Result<Grants> {
+        let mut used = self.active.clone();
+        used.retain(|key, _| may_be_image_volume(project, key));
+
+        for (key, source) in data_sources(project) {
+            let Some(grant) = self.grant_of(&key) else { continue };
+
+            if !source.writable.iter().all(|path| grant.permits(path)) {
+                return Err(io::Error::other(format!(
+                    "Covey may only read {}. To allow writing, apply the compose file on this \
+                     computer, with `--mount {}=data`",
+                    grant.path.display(),
+                    source.source
+                )));
+            }
+            used.insert(key, PlaceGrant { writable: source.writable, ..grant });
+        }
+        Ok(used)
+    }
+}
+
+impl DataFolders {
+    /// Gives the data folder the places that `project` uses, and snapshots it if these change. The
+    /// files of an added place are taken as they are, and a dropped place is left as it is.
+    pub(in crate::runtime::folders) fn select_places(
+        &self,
+        name: &Name,
+        folder: &mut FolderUse,
+        request: FolderRequest<'_>,
+        project: &Project,
+    ) -> io::Result<()> {
+        let start = request.start;
+        let record = self.place_record(name)?;
+        if record == PlaceRecord::default() {
+            return Ok(());
+        }
+
+        self.update_places(name, |record| record.drop_offers_unless_for(start.set))?;
+        let folder_set = self.catalog(name).folder.as_ref().map(|folder| folder.version.set);
+        if record.set.into_iter().chain(folder_set).any(|set| set != start.set) {
+            self.end_grants(name, folder)?;
+        }
+        self.repair_places(name)?;
+
+        let mut record = self.place_record(name)?;
+        if project.home != Some(self.node) {
+            record.offered.clear();
+        }
+        let used = record.used_by(project)?;
+        self.locate(&used)?;
+        let must_write = start.snapshot.is_some() && !self.has_folder_for(name, start);
+        if must_write {
+            self.include_written_places(name, start, &used)?;
+            self.check_places_unused(name)?;
+        }
+
+        let active = self.place_record(name)?.active;
+        if active == used || !must_write && active.keys().eq(used.keys()) {
+            return self.update_places(name, |record| {
+                record.offered.retain(|key, _| !used.contains_key(key));
+                record.active = used;
+            });
+        }
+
+        // A trial begins only after the change, so that its way back has the added places.
+        let start = &DataStart { trial: None, before_update: None, ..start.clone() };
+        let request = FolderRequest { start, ..request };
+        if must_write {
+            self.open_folder(name, folder, request)?;
+        }
+        match self.activate(name, folder, request, used)?.first() {
+            None => Ok(()),
+            Some(grant) => Err(io::Error::other(format!(
+                "both {} and Covey's copy have files. Put those that you want at the first path, \
+                 and move the copy {} out of Covey's folder",
+                grant.path.display(),
+                self.path(name).join(&grant.data_path).display()
+            ))),
+        }
+    }
+
+    /// Fails if the next start would use the node's own copy of a bind mount of `project`.
+    pub(crate) fn check_in_place(&self, name: &Name, project: &Project) -> io::Result<()> {
+        let record = self.place_record(name)?;
+        for (key, mount) in data_sources(project) {
+            if !mount.source.starts_with('/') || !self.has_own_copy(name, &record, &key) {
+                continue;
+            }
+
+            let offer = record.offered.get(&key);
+            let is_usable = |grant: &PlaceGrant| -> io::Result<bool> {
+                Ok(self.can_fill(name, grant)? || self.replaces_copy(name, grant))
+            };
+            if !offer.map_or(Ok(false), is_usable)? {
+                return Err(io::Error::other(format!(
+                    "the stack uses Covey's copy {copy} instead of {place}. Rename {place} if it \
+                     exists, and apply the stack again: Covey then moves its copy there",
+                    copy = self.path(name).join(&key).display(),
+                    place = mount.source
+                )));
+            }
+        }
+        Ok(())
+    }
+
+    /// Brings the places of a stopped stack to the snapshot of `start`, and fills the offered places
+    /// with the data that lies in the node's own folder.
+    pub(crate) fn write_back(&self, name: &Name, start: &DataStart) -> io::Result<()> {
+        let agent_entry = self.agent_entry(name);
+        let mut folder = agent_entry.folder.lock();
+        if folder.has_instance {
+            return Err(io::Error::other(format!("{name} has not stopped yet")));
+        }
+        let record = self.place_record(name)?;
+        if record.set.is_some_and(|set| set != start.set) {
+            return Err(io::Error::other("its folders belong to an earlier stack of this name"));
+        }
+
+        self.expect_owners(name, FileOwners::Containers)?;
+        self.write_closed(name, &mut folder, start)?;
+        let mut used = record.offered;
+        used.extend(record.active.clone());
+        if used.len() == record.active.len() {
+            return Ok(());
+        }
+
+        let exclude = &self.catalog(name).exclude.clone();
+        let request = FolderRequest { start, exclude, owners: FileOwners::Containers };
+        let occupied = self.activate(name, &mut folder, request, used)?;
+        self.revoke(name)?;
+        match occupied.first() {
+            None => Ok(()),
+            Some(grant) => Err(io::Error::other(format!(
+                "{} has other files than the stack. Move them away, and try again",
+                grant.path.display()
+            ))),
+        }
+    }
+
+    /// Brings a folder that no instance uses to the snapshot of `start`.
+    fn write_closed(
+        &self,
+        name: &Name,
+        folder: &mut FolderUse,
+        start: &DataStart,
+    ) -> io::Result<()> {
+        self.repair_places(name)?;
+        if self.has_folder_for(name, start) {
+            return Ok(());
+        }
+
+        let exclude = &self.catalog(name).exclude.clone();
+        let request = FolderRequest { start, exclude, owners: FileOwners::Containers };
+        self.open_folder(name, folder, request)?;
+        self.snapshot(name, folder, SnapshotContext::without_instance(SnapshotCause::Stopped))
+    }
+
+    /// Gives up the data folder and its grants. Except for their repair, the places are neither read
+    /// nor written, because Compose may use them again.
+    pub(in crate::runtime::folders) fn end_grants(
+        &self,
+        name: &Name,
+        folder: &mut FolderUse,
+    ) -> io::Result<()> {
+        self.repair_places(name)?;
+        let (path, catalog) = (self.agent_path(name), self.catalog(name));
+
+        if catalog.folder.is_some() && self.folder_exists(name)? {
+            self.check_unused(name)?;
+            self.snapshot_own_part(name)?;
+            self.stash_unsaved(name, &[])?;
+            self.remove(&path.join(DISCARDED))?;
+            rename_away(&path, FILES)?;
+        }
+        self.update(name, |catalog| catalog.folder = None)?;
+        folder.scanned = None;
+
+        self.update_places(name, |record| {
+            // A new stack of this name may have its offers already.
+            let PlaceRecord { offered, offered_set, set, .. } = std::mem::take(record);
+            if offered_set.is_none() || offered_set != set {
+                (record.offered, record.offered_set) = (offered, offered_set);
+            }
+        })?;
+        self.remove(&path.join(DISCARDED))
+    }
+
+    /// Snapshots the node's own part of the folder, with the places as they were last seen.
+    fn snapshot_own_part(&self, name: &Name) -> io::Result<()> {
+        let _guard = self.guard();
+        let (path, catalog, proxy) = (self.path(name), self.catalog(name), self.proxy_for(name)?);
+        let last = catalog.folder_snapshot().map(|snapshot| snapshot.files.content);
+        let active = self.place_record(name)?.active;
+        let keys: Vec<&str> = active.keys().map(String::as_str).collect();
+
+        let source = ScanSource {
+            exclude: &catalog.exclude,
+            proxy: proxy.as_ref(),
+            ..ScanSource::new(&path)
+        };
+        let own = self.content.scan_data(name, source, last).map_err(io::Error::other)?;
+        let whole =
+            self.content.replace_paths(own.content, &keys, last).map_err(io::Error::other)?;
+        self.record(
+            name,
+            files_of(whole),
+            SnapshotContext::without_instance(SnapshotCause::Stopped),
+        )
+    }
+
+    /// Extends the next write to all that the stack may have changed elsewhere: places that have
+    /// become writable, and dormant ones that are in use again.
+    fn include_written_places(
+        &self,
+        name: &Name,
+        start: &DataStart,
+        used: &Grants,
+    ) -> io::Result<()> {
+        let mut resumed = BTreeSet::new();
+        for key in self.place_record(name)?.dormant.into_keys() {
+            if let Some(snapshot) = &start.snapshot
+                && self
+                    .content
+                    .has_path(snapshot.files.content, key.as_ref())
+                    .map_err(io::Error::other)?
+            {
+                resumed.insert(key);
+            }
+        }
+
+        self.update_places(name, |record| {
+            for (key, grant) in used {
+                if let Some(active) = record.active.get_mut(key) {
+                    active.writable.extend(grant.writable.iter().cloned());
+                } else if resumed.contains(key) {
+                    record.dormant.remove(key);
+                    record.active.insert(key.clone(), grant.clone());
+                }
+            }
+        })
+    }
+
+    /// Makes `used` the places of a folder that needs no write, and leaves it closed.
+    ///
+    /// Data that lies in the node's own folder moves only into an empty place. Returns the grants
+    /// that stay offered because both have files.
+    fn activate(
+        &self,
+        name: &Name,
+        folder: &mut FolderUse,
+        request: FolderRequest<'_>,
+        mut used: Grants,
+    ) -> io::Result<Vec<PlaceGrant>> {
+        let record = self.place_record(name)?;
+        let has_own_copy = |key: &String, grant: &mut PlaceGrant| {
+            self.has_own_copy(name, &record, key) && !self.replaces_copy(name, grant)
+        };
+        let copied: Grants = used.extract_if(.., has_own_copy).collect();
+
+        self.update_places(name, |record| {
+            record.dormant.append(&mut record.active);
+            record.dormant.retain(|key, _| !used.contains_key(key));
+            record.offered.retain(|key, _| !used.contains_key(key));
+            (record.set, record.active) = (Some(request.start.set), used);
+        })?;
+        self.repair_places(name)?;
+        self.open_folder(name, folder, request)?;
+        self.snapshot(name, folder, SnapshotContext::without_instance(SnapshotCause::Stopped))?;
+        self.free_precopy(name)?;
+
+        let mut occupied = Vec::new();
+        for grant in copied.into_values() {
+            if self.can_fill(name, &grant)? {
+                self.fill(name, grant)?;
+            } else {
+                occupied.push(grant);
+            }
+        }
+        Ok(occupied)
+    }
+
+    /// Returns `true` if the files of `key` lie in the node's own folder.
+    pub(super) fn has_own_copy(&self, name: &Name, record: &PlaceRecord, key: &str) -> bool {
+        !record.active.contains_key(key)
+            && !record.dormant.contains_key(key)
+            && self.path(name).join(key).symlink_metadata().is_ok()
+    }
+
+    /// Returns `true` if the node's own copy can move into the place of `grant`.
+    fn can_fill(&self, name: &Name, grant: &PlaceGrant) -> io::Result<bool> {
+        let probe = self.outside()?.probe(&grant.path, 1)?;
+        let is_empty = probe.is_empty_folder() || probe.kind == PathKind::File && probe.size == 0;
+        Ok(is_empty && grant.kind == self.own_kind(name, grant))
+    }
+
+    /// Returns `true` for a read-only place with files, which prevail over the node's own copy.
+    fn replaces_copy(&self, name: &Name, grant: &PlaceGrant) -> bool {
+        !grant.is_writable()
+            && grant.kind == self.own_kind(name, grant)
+            && matches!(self.can_fill(name, grant), Ok(false))
+    }
+
+    /// Returns the kind of the node's own copy that may move into the place of `grant`.
+    pub(super) fn own_kind(&self, name: &Name, grant: &PlaceGrant) -> PathKind {
+        let may_move = grant.may_fill || grant.writable.contains(&grant.data_path);
+        match self.path(name).join(&grant.data_path).symlink_metadata() {
+            Ok(copy) if may_move && copy.is_dir() => PathKind::Folder,
+            Ok(copy) if may_move && copy.is_file() => PathKind::File,
+            Ok(_) | Err(_) => PathKind::Missing,
+        }
+    }
+}
+
+/// Returns `true` if `key` is named like a volume that the image of a service declares.
+fn may_be_image_volume(project: &Project, key: &str) -> bool {
+    let Some((Project::VOLUMES_FOLDER, volume)) = key.split_once('/') else { return false };
+    let is_owner = |service: &String| volume.starts_with(&format!("{service}."));
+    project.data_path(volume).is_some() && project.services.keys().any(is_owner)
+}

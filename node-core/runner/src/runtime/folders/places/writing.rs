@@ -1,0 +1,227 @@
+//! Writes to places, as transactions with an undo record.
+//!
+//! The write of the catalog commits. Until then, a crash or an error brings the places back to the
+//! snapshot that the catalog names, before anything reads or uses them. Places that another program
+//! has changed meanwhile stay as they are, and become a conflict.
+
+use std::{
+    cell::Cell,
+    fs, io,
+    time::{Duration, Instant},
+};
+
+use covey_blobs::{ContentError, OutsidePlace, PlaceUpdate, TreeOrigin};
+use covey_os::folder;
+use covey_types::{
+    ContentId, Name,
+    agent::{DataSnapshot, OutsideEdits, Replacement, SnapshotCause, Version},
+};
+use serde::{Deserialize, Serialize};
+
+use super::{crash_point, create_parents};
+use crate::runtime::folders::{
+    DataFolders, FileOwners, FolderUse, STAGED, SnapshotContext, files_of,
+};
+
+/// Interval at which a long write looks for containers that have started on its files.
+const CONTAINER_CHECK_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Record of a write during which the places equal no snapshot.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct WriteIntent {
+    /// Tree to which the places are brought unless the write is committed.
+    fallback: ContentId,
+    /// Tree that is being written.
+    target: ContentId,
+    /// Version whose opening commits the write.
+    commit: Version,
+}
+
+impl DataFolders {
+    /// Changes the places from their fresh snapshot to `snapshot`. The caller commits by
+    /// opening its version, and then calls [`Self::repair_places`].
+    pub(in crate::runtime::folders) fn write_places(
+        &self,
+        name: &Name,
+        folder: &FolderUse,
+        snapshot: &DataSnapshot,
+        exclude: &[String],
+    ) -> io::Result<()> {
+        let places = self.places(name)?;
+        if places.is_empty() {
+            return Ok(());
+        }
+
+        let fallback = folder.scanned.ok_or_else(|| io::Error::other("it has no snapshot"))?;
+        let target = snapshot.files.content;
+        let result = self.with_update(&places, [fallback, target], |update| {
+            update.check()?;
+            self.check_places_unused(name)?;
+            update.sync()?;
+
+            let intent = WriteIntent { fallback, target, commit: snapshot.version.clone() };
+            self.content.keep(&intent_owner(name), &[fallback, target])?;
+            self.update_places(name, |record| record.intent = Some(intent))?;
+            self.write(PlaceUpdate { exclude, ..update })
+        });
+
+        if result.is_err()
+            && let Err(error) = self.end_intent(name)
+        {
+            tracing::warn!(agent = %name, %error, "a failed write is not undone yet");
+        }
+        result
+    }
+
+    /// Checks that the places are unused, and that a replacement names no read-only part of them.
+    pub(in crate::runtime::folders) fn check_writable(
+        &self,
+        name: &Name,
+        replacement: &Replacement,
+    ) -> io::Result<()> {
+        let places = self.places(name)?;
+        let is_skipped = |place: &&OutsidePlace| {
+            replacement.paths.first().is_some_and(|path| place.protects(path))
+        };
+        if let Some(place) =
+            places.iter().find(is_skipped).filter(|_| replacement.resolves.is_none())
+        {
+            return Err(io::Error::other(format!(
+                "{} is mounted read-only, so Covey never writes there. Download the file from the \
+                 snapshot, and copy it yourself",
+                place.path().display()
+            )));
+        }
+
+        self.check_places_unused(name)
+    }
+
+    /// Makes a data folder with places whole again after a crash. The caller holds its lock.
+    pub(in crate::runtime::folders) fn repair_places(&self, name: &Name) -> io::Result<()> {
+        let active = self.place_record(name)?.active;
+        if active.is_empty() {
+            return Ok(());
+        }
+
+        if !self.folder_exists(name)? {
+            let agent_entry = self.agent_entry(name);
+            let _staging = agent_entry.staging.lock();
+            let content = self.catalog(name).folder_snapshot().map(|it| it.files.content);
+            self.write_staged(name, content)?;
+            self.restore_owners(name, content, FileOwners::Containers)?;
+            fs::rename(self.agent_path(name).join(STAGED), self.path(name))?;
+            folder::sync(&self.agent_path(name))?;
+        }
+        create_parents(&self.path(name), &active)?;
+        self.finish_filling(name)?;
+        self.end_intent(name)
+    }
+
+    /// Returns the part of a tree that lies in the node's own folder. The caller holds a guard.
+    pub(in crate::runtime::folders) fn own_part(
+        &self,
+        name: &Name,
+        tree: ContentId,
+    ) -> io::Result<ContentId> {
+        let keys = self.granted_paths(name)?;
+        let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
+        if keys.is_empty() {
+            return Ok(tree);
+        }
+        Ok(self.content.replace_paths(tree, &keys, None).map_err(to_io_error)?.content)
+    }
+
+    /// Brings the places to the fallback of an uncommitted write, and deletes its record.
+    fn end_intent(&self, name: &Name) -> io::Result<()> {
+        let Some(intent) = self.place_record(name)?.intent else { return Ok(()) };
+        let WriteIntent { fallback, target, commit } = intent;
+        let catalog = self.catalog(name);
+        let folder = catalog.folder.as_ref();
+
+        if !folder.is_some_and(|own| own.is_open() && own.version.descends_from(&commit)) {
+            // The target of a replacement is no snapshot before its commit.
+            let is_recorded = catalog.tips().any(|tip| tip.version.descends_from(&commit));
+            let unused = if is_recorded { fallback } else { target };
+            let places = self.places(name)?;
+            self.make_whole(name, &places, [fallback, target], unused, TreeOrigin::OwnScan)?;
+        }
+
+        self.update_places(name, |record| record.intent = None)?;
+        self.content.release(&intent_owner(name)).map_err(io::Error::other)
+    }
+
+    /// Brings places that are a mixture of two trees to `goal`. If another program has changed them,
+    /// writes nothing, and records the whole folder as edits.
+    ///
+    /// The base of these edits is `unused`, the one of the two trees with which the stack does not
+    /// continue. A merge of the edits thus takes no file of that tree along.
+    pub(super) fn make_whole(
+        &self,
+        name: &Name,
+        places: &[OutsidePlace],
+        [goal, other]: [ContentId; 2],
+        unused: ContentId,
+        origin: TreeOrigin,
+    ) -> io::Result<()> {
+        self.check_places_unused(name)?;
+        let _guard = self.guard();
+        let present = self.scan_unrepaired(name, goal)?;
+
+        self.with_update(places, [present.content, goal], |update| {
+            if !update.has_foreign_changes(other)? {
+                // An undo needs only the room that it had before.
+                if origin == TreeOrigin::Snapshot {
+                    update.check()?;
+                }
+                return self.write(PlaceUpdate { origin, ..update });
+            }
+
+            let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
+            let capture = self.capture(present, context)?;
+            let before = files_of(self.content.summary(unused)?);
+            let edits = OutsideEdits { before, crash: None, is_undone: false };
+            if !self.catalog(name).is_unchanged(&present) {
+                self.update(name, |catalog| catalog.capture_conflict(&capture, edits))?;
+            }
+            Ok(())
+        })
+    }
+
+    pub(super) fn with_update(
+        &self,
+        places: &[OutsidePlace],
+        [present, target]: [ContentId; 2],
+        operation: impl FnOnce(PlaceUpdate<'_>) -> Result<(), ContentError>,
+    ) -> io::Result<()> {
+        let (store, files, origin) = (&self.content, &self.outside()?, TreeOrigin::Snapshot);
+        operation(PlaceUpdate { store, files, places, present, target, origin, exclude: &[] })
+            .map_err(to_io_error)
+    }
+
+    /// Performs an update, until a container starts on its places.
+    fn write(&self, update: PlaceUpdate<'_>) -> Result<(), ContentError> {
+        let checked_at = Cell::new(Instant::now());
+        update.write(&|| {
+            crash_point();
+            if checked_at.get().elapsed() > CONTAINER_CHECK_INTERVAL {
+                self.check_no_container(update.places)?;
+                checked_at.set(Instant::now());
+            }
+            Ok(())
+        })?;
+        Ok(self.check_no_container(update.places)?)
+    }
+}
+
+fn intent_owner(name: &Name) -> String {
+    format!("intent/{name}")
+}
+
+/// Converts an error. The kind `InvalidData` makes a start fetch its snapshot again.
+pub(super) fn to_io_error(error: ContentError) -> io::Error {
+    let is_missing = matches!(error, ContentError::Missing(_));
+    io::Error::new(
+        if is_missing { io::ErrorKind::InvalidData } else { io::ErrorKind::Other },
+        error,
+    )
+}

@@ -1,0 +1,244 @@
+//! Approval of tool calls by people.
+//!
+//! The host checks each call on its way to the server, so the check holds for assistants, messages
+//! and tasks alike. An approval is valid for a single call with the arguments that the person saw.
+//!
+//! Many clients give up after a minute, and people take longer. The question of a cancelled call
+//! therefore stays open, and the next equal call takes over its answer.
+
+use std::{collections::VecDeque, sync::Arc, time::Duration};
+
+use bytes::Bytes;
+use covey_cluster_logic::questions::{AnswerForm, QuestionPlan, Questions};
+use covey_os::task::Task;
+use covey_types::{
+    Name,
+    agent::{AgentSpec, McpOptions},
+    mcp::{self, Members},
+};
+use parking_lot::Mutex;
+use serde_json::json;
+use tokio::time::{Instant, timeout};
+
+use super::McpRequest;
+use crate::{
+    node_api::{HostQuestion, NodeApi},
+    runtime::message,
+};
+
+/// Time for an answer in milliseconds: enough to walk to a different device.
+const ANSWER_TIMEOUT_MS: u64 = 10 * 60_000;
+/// Time after a question in which a repeated call may use its answer. It exceeds the time for the
+/// answer, so that a late approval is of use too.
+const ANSWER_LIFETIME: Duration = Duration::from_mins(15);
+/// Interval of the progress notifications, with which some clients keep waiting.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(15);
+/// Step of the reported progress. Progress must increase, and the server reports its own later.
+const PROGRESS_STEP: f64 = 1e-6;
+
+/// Approvals for the tools of one server.
+#[derive(Debug)]
+pub(super) struct Approvals {
+    agent: Name,
+    options: McpOptions,
+    /// Questions whose call was cancelled, the oldest first. Beyond
+    /// [`Questions::MAX_OPEN_PER_ASKER`], the oldest is withdrawn.
+    unclaimed: Mutex<VecDeque<PendingApproval>>,
+}
+
+/// Question about a call; withdrawn on drop.
+#[derive(Debug)]
+struct PendingApproval {
+    question: HostQuestion,
+    asked: Instant,
+    answer: Task<Result<Option<String>, String>>,
+}
+
+/// Question of a waiting call. Returns to the unclaimed questions on drop, unless it has ended.
+struct ApprovalClaim<'a> {
+    approvals: &'a Approvals,
+    pending: Option<PendingApproval>,
+}
+
+impl Approvals {
+    pub(super) fn new(spec: &AgentSpec) -> Self {
+        let options = spec.mcp.clone().unwrap_or_default();
+        Self { agent: spec.name.clone(), options, unclaimed: Mutex::default() }
+    }
+
+    /// Waits until the request may reach the server. The error is the reason of a refusal.
+    pub(super) async fn check(
+        &self,
+        node: &Arc<dyn NodeApi>,
+        request: &McpRequest<'_>,
+    ) -> Result<(), String> {
+        if self.options.approve.is_empty() || request.method != "tools/call" {
+            return Ok(());
+        }
+        let params: Members =
+            serde_json::from_slice(request.params).map_err(|error| error.to_string())?;
+        let Some(question) = self.question_about(&params)? else { return Ok(()) };
+        let token = mcp::meta(&params).ok().and_then(|mut meta| meta.remove("progressToken"));
+        let mut claim = ApprovalClaim { approvals: self, pending: None };
+        let pending = claim.pending.insert(self.claim(node, question));
+        let mut progress = 0.0;
+        let answer = loop {
+            if let Ok(answer) = timeout(PROGRESS_INTERVAL, &mut pending.answer).await {
+                break answer;
+            }
+            progress += PROGRESS_STEP;
+            if let Some(token) = &token {
+                let text = "Waiting for the approval of a person";
+                let params =
+                    json!({ "progressToken": token, "progress": progress, "message": text });
+                let line = message::begin("notifications/progress", params.to_string().as_bytes());
+                let _lost = request.progress.try_send(message::finish_notice(line));
+            }
+        };
+        drop(claim.pending.take());
+        match answer.unwrap_or_else(|error| Err(error.to_string())) {
+            Ok(Some(answer)) if answer == "true" => Ok(()),
+            Ok(Some(_)) => Err("a person has rejected the call".to_owned()),
+            Ok(None) => Err("nobody has approved the call in time".to_owned()),
+            Err(error) => Err(format!("nobody could be asked for an approval: {error}")),
+        }
+    }
+
+    /// Returns the question about a call; `None` if its tool needs no approval.
+    fn question_about(&self, params: &Members) -> Result<Option<HostQuestion>, String> {
+        // Some JSON parsers ignore case, and could take `Name` for the name that was checked.
+        let name_count = params.keys().filter(|key| key.eq_ignore_ascii_case("name")).count();
+        let name = params.get("name").filter(|_| name_count == 1);
+        let tool: Option<String> = name.and_then(|name| serde_json::from_str(name.get()).ok());
+        let tool = tool.ok_or("the call does not name a single tool")?;
+        if !self.options.needs_approval(&tool) {
+            return Ok(None);
+        }
+        let mut shown = params.clone();
+        shown.retain(|key, _| key != "name" && key != mcp::META);
+        let details = match shown.get("arguments") {
+            Some(arguments) if shown.len() == 1 => visible(arguments.get()),
+            Some(_) | None => visible(mcp::encode(&shown).get()),
+        };
+        if details.len() > QuestionPlan::MAX_DETAILS_BYTES {
+            return Err(format!(
+                "a person has to read its arguments, which have more than {} bytes",
+                QuestionPlan::MAX_DETAILS_BYTES
+            ));
+        }
+        Ok(Some(HostQuestion {
+            agent: self.agent.clone(),
+            text: format!("Allow {} to run the tool {tool:?} with these arguments?", self.agent),
+            form: AnswerForm::Approval,
+            details: Some(details),
+            link: None,
+            timeout_ms: ANSWER_TIMEOUT_MS,
+        }))
+    }
+
+    /// Takes the unclaimed question about an equal call, or asks a new question.
+    fn claim(&self, node: &Arc<dyn NodeApi>, question: HostQuestion) -> PendingApproval {
+        let mut unclaimed = self.unclaimed.lock();
+        unclaimed.retain(|pending| pending.asked.elapsed() < ANSWER_LIFETIME);
+        let index = unclaimed.iter().position(|pending| pending.question == question);
+        index.and_then(|index| unclaimed.remove(index)).unwrap_or_else(|| {
+            let (node, copy) = (Arc::clone(node), question.clone());
+            let answer = Task::spawn(async move { node.ask(copy).await });
+            PendingApproval { question, asked: Instant::now(), answer }
+        })
+    }
+}
+
+impl Drop for ApprovalClaim<'_> {
+    fn drop(&mut self) {
+        let mut unclaimed = self.approvals.unclaimed.lock();
+        unclaimed.extend(self.pending.take());
+        if unclaimed.len() > Questions::MAX_OPEN_PER_ASKER {
+            drop(unclaimed.pop_front());
+        }
+    }
+}
+
+/// Encodes a refusal as the result of a tool, so that the model reads the reason.
+pub(super) fn refusal(reason: &str) -> Bytes {
+    let part = json!({ "type": "text", "text": format!("The tool did not run: {reason}.") });
+    json!({ "content": [part], "isError": true }).to_string().into()
+}
+
+/// Escapes the characters that a screen hides, or that reorder the text around them.
+fn visible(text: &str) -> String {
+    let mut result = String::with_capacity(text.len());
+    for character in text.chars() {
+        if character.is_ascii_graphic() {
+            result.push(character);
+        } else {
+            result.extend(character.escape_debug());
+        }
+    }
+    result
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_types::agent::{Program, Runtime};
+    use futures::FutureExt as _;
+    use tokio::sync::mpsc;
+
+    use super::*;
+    use crate::runtime::mcp::fake_node::FakeNode;
+
+    const DELETE: &str = r#"{"name":"delete","arguments":{"path":"a"}}"#;
+
+    #[tokio::test]
+    async fn answer_to_a_cancelled_call_counts_for_one_equal_call() {
+        let (approvals, node) = (approvals(), Arc::new(FakeNode::default()));
+        assert_eq!(check(&approvals, &node, DELETE).now_or_never(), None);
+        let question = node.answer(|_| "true".to_owned()).await;
+
+        let other_path = DELETE.replace(r#""a""#, r#""b""#);
+        let rejection = || node.answer(|_| "false".to_owned());
+        let (different, _) = tokio::join!(check(&approvals, &node, &other_path), rejection());
+        let repeated = check(&approvals, &node, DELETE).await;
+        let (third, _) = tokio::join!(check(&approvals, &node, DELETE), rejection());
+
+        assert_eq!(question.details.as_deref(), Some(r#"{"path":"a"}"#));
+        assert_eq!(repeated, Ok(()));
+        assert!(different.is_err() && third.is_err());
+        assert_eq!(check(&approvals, &node, r#"{"name":"read"}"#).await, Ok(()));
+    }
+
+    #[test]
+    fn person_sees_all_of_a_call_or_the_call_is_refused() {
+        let details = |params: &str| {
+            let question = approvals().question_about(&serde_json::from_str(params).unwrap());
+            question.map(|question| question.unwrap().details.unwrap())
+        };
+        let long = format!(r#"{{"name":"delete","arguments":"{}"}}"#, "a".repeat(40_000));
+
+        assert!(details(&long).is_err());
+        assert!(details(r#"{"name":"read","Name":"delete"}"#).is_err());
+        assert_eq!(
+            details(r#"{"name":"delete","arguments":1,"Arguments":2}"#).unwrap(),
+            r#"{"Arguments":2,"arguments":1}"#
+        );
+        assert_eq!(visible("é \u{202e}\"a\""), r#"é \u{202e}"a""#);
+    }
+
+    fn approvals() -> Approvals {
+        let mcp = Some(McpOptions { approve: vec!["delete".to_owned()], header: None });
+        let spec =
+            AgentSpec::new(Name::new("files").unwrap(), Runtime::Program(Program::default()));
+        Approvals::new(&AgentSpec { mcp, ..spec })
+    }
+
+    async fn check(
+        approvals: &Approvals,
+        node: &Arc<FakeNode>,
+        params: &str,
+    ) -> Result<(), String> {
+        let node: Arc<dyn NodeApi> = Arc::<FakeNode>::clone(node);
+        let progress = mpsc::channel(1).0;
+        let request = McpRequest { method: "tools/call", params: params.as_bytes(), progress };
+        approvals.check(&node, &request).await
+    }
+}

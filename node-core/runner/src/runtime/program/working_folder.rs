@@ -1,0 +1,144 @@
+//! Working folder of an agent's program, from before its start until after its end.
+
+use std::{
+    io,
+    path::{Path, PathBuf},
+};
+
+use covey_blobs::Installation;
+use covey_types::agent::{LogStream, Runtime};
+use tokio::task::spawn_blocking;
+
+use super::files::{self, PreparedProgram};
+use crate::{
+    leftovers::{LeftoverOrigin, Leftovers, start_record_of},
+    log::InstanceLog,
+    runtime::programs::{ProgramParts, Programs},
+};
+
+/// Maximum number of skipped files that the log names at a start.
+const MAX_LOGGED_FILES: usize = 10;
+
+/// Folders of one instance.
+#[derive(Clone, Debug)]
+pub(super) struct WorkingFolder {
+    /// Folder that ends with the instance.
+    temporary: PathBuf,
+    /// Folder to which the files of the specification are written first.
+    pub(super) sent: PathBuf,
+    /// Current folder of the program.
+    pub(super) path: PathBuf,
+    kind: FolderKind,
+    /// Patterns of the files that snapshots leave out.
+    exclude: Vec<String>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum FolderKind {
+    /// Folder of the user that the specification names.
+    Stated,
+    Data {
+        is_on_trial: bool,
+    },
+    Temporary,
+}
+
+impl WorkingFolder {
+    pub(super) fn of(programs: &Programs, context: ProgramParts<'_>) -> Self {
+        let ProgramParts { spec, instance, .. } = context;
+        let temporary = files::folder_of(&programs.work_dir, &spec.name, instance.epoch);
+        let mut sent = temporary.clone();
+
+        let (path, kind) = if let Runtime::Program(program) = &spec.runtime
+            && let Some(stated) = &program.folder
+        {
+            (stated.into(), FolderKind::Stated)
+        } else if spec.data.is_some() {
+            let is_on_trial = programs.folders.catalog(&spec.name).trial.is_some();
+            sent = programs.folders.sent_path(&spec.name);
+            (programs.folders.path(&spec.name), FolderKind::Data { is_on_trial })
+        } else {
+            (temporary.clone(), FolderKind::Temporary)
+        };
+        let exclude = spec.data.as_ref().map(|data| data.exclude.clone()).unwrap_or_default();
+        Self { temporary, sent, path, kind, exclude }
+    }
+
+    /// Makes the folder ready for a program that was prepared in [`Self::sent`].
+    pub(super) async fn enter(
+        &self,
+        prepared: PreparedProgram,
+        log: &InstanceLog,
+    ) -> io::Result<PreparedProgram> {
+        let folder = self.clone();
+        let log = log.clone();
+        let work = move || match folder.kind {
+            FolderKind::Data { .. } => folder.install(&prepared, &log),
+            FolderKind::Temporary => Leftovers::record_start(&folder.path).map(|()| prepared),
+            FolderKind::Stated => Ok(prepared),
+        };
+        spawn_blocking(work).await.map_err(io::Error::other)?
+    }
+
+    /// Removes the folders that end with the instance, and sets aside what the program wrote there.
+    pub(super) async fn clear(
+        &self,
+        programs: &Programs,
+        context: ProgramParts<'_>,
+    ) -> io::Result<()> {
+        let Self { temporary, sent, .. } = self.clone();
+        let leftovers = programs.leftovers.clone();
+        let origin = LeftoverOrigin::Agent(context.spec.name.clone());
+        let log = context.log.clone();
+        let work = move || {
+            if start_record_of(&temporary).try_exists()?
+                && leftovers.set_aside(&temporary, &origin)?.is_some()
+            {
+                let text = "the files that it wrote were set aside, see `covey data leftovers ls`; \
+                            `--keep-data` keeps them for the next start";
+                log.write(LogStream::Host, text.to_owned());
+            }
+            covey_os::folder::remove(&sent)?;
+            files::remove(&temporary)
+        };
+        spawn_blocking(work).await.map_err(io::Error::other)?
+    }
+
+    /// Moves the sent files into the data folder. An update fails if one of its changes would have
+    /// no effect; any other start continues with the files that the folder has.
+    fn install(
+        &self,
+        prepared: &PreparedProgram,
+        log: &InstanceLog,
+    ) -> io::Result<PreparedProgram> {
+        let folder = dunce::canonicalize(&self.path)?;
+        let installation =
+            Installation::plan(&self.sent, &folder, &self.exclude).map_err(io::Error::other)?;
+        if let (Some(path), FolderKind::Data { is_on_trial: true }) =
+            (installation.conflict(), self.kind)
+        {
+            return Err(conflict_error(&path));
+        }
+
+        for path in installation.skipped().take(MAX_LOGGED_FILES) {
+            let text = format!("keeps its own {}, which differs from the sent one", path.display());
+            log.write(LogStream::Host, text);
+        }
+        installation.apply()?;
+        covey_os::folder::remove(&self.sent)?;
+
+        let program = match prepared.program.strip_prefix(&prepared.folder) {
+            Ok(sent_program) => folder.join(sent_program),
+            Err(_) => prepared.program.clone(),
+        };
+        Ok(PreparedProgram { folder, program })
+    }
+}
+
+fn conflict_error(path: &Path) -> io::Error {
+    io::Error::other(format!(
+        "the update would overwrite {}, which has changed in its data: don't send that file, or \
+         first rename it there with `covey exec`",
+        path.display()
+    ))
+}

@@ -1,0 +1,124 @@
+//! Original folders of stacks on the simulated hosts.
+
+use covey_node_logic::Input;
+use covey_types::{
+    Name, Wall,
+    agent::{Capture, CrashWindow, DataOutcome, DataReport, DataStart, ExitReason, SnapshotCause},
+};
+
+use crate::world::{World, shell::SimEvent};
+
+/// Reason of every failure of a folder whose disk is not mounted.
+pub(super) const MISSING_DISK_ERROR: &str = "the disk is not mounted";
+
+/// Folder of a user in which a stack runs. Its files outlast the stack.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct OriginalFolder {
+    pub(super) is_unmounted: bool,
+    /// `true` if a person has written since the last snapshot; a real host sees that in file times.
+    is_edited: bool,
+}
+
+impl World {
+    /// Makes the folder of a stack on a machine its original one.
+    pub fn grant_folder(&mut self, machine: usize, name: &Name) {
+        self.stored_agent_mut(machine, name).original.get_or_insert_default();
+    }
+
+    /// Returns the indices of the writes in an original folder, the last first.
+    #[must_use]
+    pub fn original_folder(&self, machine: usize, name: &Name) -> Vec<usize> {
+        let data = self.data.agents.get(&(machine, name.clone()));
+        self.writes_up_to(data.filter(|data| data.original.is_some()).and_then(|data| data.last))
+    }
+
+    /// Appends a write of a person to an original folder that no instance uses, and returns its index.
+    pub fn edit_original(&mut self, machine: usize, name: &Name) -> Option<usize> {
+        self.unused_original(machine, name)?.is_edited = true;
+        self.append_write(machine, name, true);
+        self.stored_agent_mut(machine, name).last
+    }
+
+    /// Unmounts the disk of an original folder; returns `false` if an instance uses it.
+    pub fn unmount_original(&mut self, machine: usize, name: &Name) -> bool {
+        self.unused_original(machine, name).map(|folder| folder.is_unmounted = true).is_some()
+    }
+
+    /// Mounts the disk of an original folder.
+    pub fn mount_original(&mut self, machine: usize, name: &Name) {
+        if let Some(folder) = &mut self.stored_agent_mut(machine, name).original {
+            folder.is_unmounted = false;
+        }
+    }
+
+    /// Snapshots a closed original folder that has changed, as a node does from time to time.
+    pub fn scan_original(&mut self, machine: usize, name: &Name) {
+        let is_awake = self.machine(machine).process.as_ref().is_some_and(|node| !node.frozen());
+        let is_closed = self.catalog(machine, name).folder.as_ref().is_some_and(|f| !f.is_open());
+        let original = self.stored_agent_mut(machine, name).original;
+        if is_awake && is_closed && original.is_some_and(|f| f.is_edited && !f.is_unmounted) {
+            let outcome = self.snapshot(machine, name, SnapshotCause::Stopped);
+            let report = DataReport { catalog: self.catalog(machine, name), outcome };
+            let input = Input::Data { name: name.clone(), report };
+            let boot_count = self.machine(machine).boot_count;
+            self.after(0, SimEvent::Deliver { machine, boot_count, input });
+        }
+    }
+
+    /// Returns the reason why no instance may start on an original folder.
+    pub(in crate::world) fn check_original(
+        &mut self,
+        machine: usize,
+        name: &Name,
+    ) -> Option<ExitReason> {
+        if self.stored_agent_mut(machine, name).original?.is_unmounted {
+            return Some(ExitReason::CannotRun { error: MISSING_DISK_ERROR.to_owned() });
+        }
+
+        self.scan_original(machine, name);
+        let catalog = self.catalog(machine, name);
+        let folder = catalog.folder.as_ref()?;
+        let is_unsaved = catalog.is_folder_outdated() && folder.is_behind && !folder.is_open();
+        let error = "its original folders have changes".to_owned();
+        (folder.has_edits || is_unsaved).then_some(ExitReason::NotStarted { error })
+    }
+
+    /// Lets a new data set begin with the files of an original folder.
+    pub(super) fn adopt_original(&mut self, machine: usize, name: &Name, start: &DataStart) {
+        let is_new = start.snapshot.is_none() && !self.catalog(machine, name).has_folder_for(start);
+        if is_new && self.stored_agent_mut(machine, name).original.is_some() {
+            let me = self.id(machine);
+            self.update_catalog(machine, name, |catalog| catalog.adopt_folder(me, start.set));
+            self.snapshot(machine, name, SnapshotCause::Stopped);
+        }
+    }
+
+    /// Records a snapshot, and sets the edits in an outdated original folder aside.
+    pub(super) fn record_snapshot(
+        &mut self,
+        machine: usize,
+        name: &Name,
+        capture: &Capture,
+    ) -> DataOutcome {
+        let original = self.stored_agent_mut(machine, name).original.as_mut();
+        let is_edited = original.is_some_and(|folder| std::mem::take(&mut folder.is_edited));
+        let window = CrashWindow { from: Wall(0), until: Wall(0) };
+        let crash = (capture.cause == SnapshotCause::Crashed).then_some(window);
+
+        self.update_catalog(machine, name, |catalog| {
+            let is_closed = catalog.folder.as_ref().is_some_and(|folder| !folder.is_open());
+            if is_edited && (is_closed || crash.is_some()) {
+                catalog.capture_edits(capture, crash);
+            } else {
+                catalog.capture(capture);
+            }
+        });
+        DataOutcome::Verified
+    }
+
+    fn unused_original(&mut self, machine: usize, name: &Name) -> Option<&mut OriginalFolder> {
+        let is_used = self.node(machine).is_some() && self.instance(machine, name).is_some();
+        let folder = self.stored_agent_mut(machine, name).original.as_mut();
+        folder.filter(|folder| !is_used && !folder.is_unmounted)
+    }
+}
