@@ -4,7 +4,7 @@ use tauri::{App, AppHandle, Builder, Context, Manager as _, RunEvent, Wry, plugi
 
 use crate::{
     arguments::Arguments,
-    core::{Core, End},
+    embedded_node::{Core, End},
     ipc, links,
     subscriptions::Subscriptions,
     tray::{self, watch},

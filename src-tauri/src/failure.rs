@@ -5,7 +5,7 @@ use std::error::Error;
 use covey_node::driver::StartError;
 
 use crate::{
-    core::StartFailure,
+    embedded_node::StartFailure,
     window::notice::{Choice, Notice},
 };
 

@@ -3,7 +3,7 @@
 use std::{process::ExitCode, sync::mpsc};
 
 use crate::{
-    core::{Core, End},
+    embedded_node::{Core, End},
     failure, print_error,
 };
 

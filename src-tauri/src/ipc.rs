@@ -13,7 +13,7 @@ use serde_json::Value;
 use tauri::{AppHandle, State, WebviewWindow, ipc::Channel};
 
 use crate::{
-    core::Core,
+    embedded_node::Core,
     files::{self, PathRequest},
     subscriptions::Subscriptions,
     switches::{self, Switch},

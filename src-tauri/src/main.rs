@@ -5,7 +5,7 @@
 mod app;
 mod arguments;
 mod autostart;
-mod core;
+mod embedded_node;
 mod environment;
 mod failure;
 mod files;

@@ -18,7 +18,7 @@ use tauri::{
 };
 
 use crate::{
-    core::Core,
+    embedded_node::Core,
     switches,
     tray::watch::Status,
     tray_support::IconCreated,

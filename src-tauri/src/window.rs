@@ -20,7 +20,7 @@ use tauri::{
 #[cfg(target_os = "linux")]
 use crate::environment;
 use crate::{
-    core::Core,
+    embedded_node::Core,
     files,
     preferences::{self, WindowSize},
     subscriptions::Subscriptions,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_node_logic::{Command, CommandError, registry::NameCommand};
+use covey_node_logic::{Command, CommandError, name_registry::NameCommand};
 use covey_simulator::{
     World,
     fault::{Fault, Faults},

@@ -3,11 +3,9 @@
 use std::time::Duration;
 
 use covey_cluster_logic::{
-    balancer::{
-        AttemptEnd, NewTask, Settlement, TaskAssignment, TaskCommand, TaskPayload, TaskValue,
-    },
     cluster_state::{ClusterState, ProposalEntry},
     request_key::{IdempotencyKey, RequestKey},
+    tasks::{AttemptEnd, NewTask, Settlement, TaskAssignment, TaskCommand, TaskPayload, TaskValue},
 };
 use covey_node_logic::Command;
 use covey_simulator::{World, trace::Trace, workload};

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_node_logic::{Command, CommandOutcome, data::DataStatus, problems::ProblemKind};
+use covey_node_logic::{Command, CommandOutcome, data_folders::DataStatus, problems::ProblemKind};
 use covey_simulator::World;
 use covey_types::{
     Name,

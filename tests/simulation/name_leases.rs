@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use covey_node_logic::{Command, CommandError, CommandOutcome, registry::NameCommand};
+use covey_node_logic::{Command, CommandError, CommandOutcome, name_registry::NameCommand};
 use covey_simulator::{
     World,
     invariant::{self, Violation, one_holder},

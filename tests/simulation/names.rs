@@ -4,8 +4,8 @@ use std::{collections::BTreeSet, time::Duration};
 
 use covey_node_logic::{
     Command, CommandError, CommandOutcome,
+    name_registry::{ChangeKind, NameCommand, NameQuery, NameTerm},
     outbox::{NameError, NameOutcome},
-    registry::{ChangeKind, NameCommand, NameQuery, NameTerm},
 };
 use covey_simulator::{
     World,

@@ -3,15 +3,15 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_cluster_logic::{
-    balancer::{
+    cluster_state::{ClusterState, Proposal, ProposalEntry, ProposalId, SigningContext},
+    coordination::CoordinationCommand,
+    market::ledger::LedgerCommand,
+    schedules::{ScheduleCommand, SchedulePlan},
+    settings::SettingsCommand,
+    tasks::{
         AttemptEnd, JobStarts, NewTask, OverlayTasks, Settlement, Task, TaskAssignment,
         TaskCommand, TaskPayload, TaskValue,
     },
-    cluster_state::{ClusterState, Proposal, ProposalEntry, ProposalId, SigningContext},
-    coordination::CoordinationCommand,
-    economics::ledger::LedgerCommand,
-    schedules::{ScheduleCommand, SchedulePlan},
-    settings::SettingsCommand,
     workflows::{StepPlan, WorkflowCommand, WorkflowPlan},
 };
 use covey_simulator::rng::SimRng;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_node_logic::{Command, data::ReplacementProgress, problems::ProblemKind};
+use covey_node_logic::{Command, data_folders::ReplacementProgress, problems::ProblemKind};
 use covey_simulator::{World, invariant::Violation};
 use covey_types::{
     Name,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_cluster_logic::balancer::NewTask;
+use covey_cluster_logic::tasks::NewTask;
 use covey_node_logic::{
     Command, CommandOutcome,
     outbox::CommandError,

@@ -41,7 +41,7 @@ const SKIP_MARKER: &str = "SKIPPED: ";
 /// A test and the command that runs it.
 #[derive(Debug)]
 pub(crate) struct Job {
-    /// Name without spaces, such as `covey_node_logic::registry::tests::claim_expires`.
+    /// Name without spaces, such as `covey_node_logic::name_registry::tests::claim_expires`.
     pub(crate) name: String,
     pub(crate) command: Command,
     pub(crate) load: Load,

@@ -4,15 +4,15 @@
 //! Each rule is a function of a file's path and text. A finding is a line that begins with
 //! `path:line`, which a terminal can open. Long files are reported, but do not fail the check.
 
+mod code_map;
 mod crates;
 mod cycles;
+mod docs_index;
 mod documents;
-mod drawing;
 mod imports;
 mod labels;
 mod language;
 mod spawns;
-mod summary;
 mod text;
 
 use std::collections::BTreeMap;
@@ -30,8 +30,8 @@ pub(crate) fn tidy() -> Result<(), Failure> {
     let mut lines = Vec::new();
     let mut contents = BTreeMap::new();
     let tracked = files::tracked()?;
-    let page = read(&places::root().join(drawing::PAGE))?;
-    lines.extend(drawing::findings(&page, &tracked));
+    let page = read(&places::root().join(code_map::PAGE))?;
+    lines.extend(code_map::findings(&page, &tracked));
     for path in tracked.iter().filter(|path| text::is_source(path)) {
         let content = read(&places::root().join(path))?;
         lines.extend(text::findings(path, &content));
@@ -45,7 +45,7 @@ pub(crate) fn tidy() -> Result<(), Failure> {
         contents.insert(path.clone(), content);
     }
     lines.extend(documents::findings(&tracked, &contents));
-    lines.extend(summary::findings(&contents));
+    lines.extend(docs_index::findings(&contents));
     lines.extend(cycles::findings(&contents));
     lines.extend(labels::findings(&contents));
     lines.extend(language::findings(&contents));

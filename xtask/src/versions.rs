@@ -19,7 +19,7 @@ const ADDITIONS: [(&str, &str, &str); 14] = [
         "    NodeStarted { version: String },\n    TideTurned { metres: u32 },\n",
     ),
     (
-        "node-core/node/src/observe/sentence/event.rs",
+        "node-core/node/src/observe/event_text/event.rs",
         "        EventKind::NodeStarted { version } =>",
         "        EventKind::TideTurned { metres } => format!(\"tide at {metres} m\").into(),
         EventKind::NodeStarted { version } =>",

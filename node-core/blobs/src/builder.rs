@@ -11,10 +11,10 @@ use covey_types::{ContentId, Name, content::ObjectId};
 use crate::{
     ContentError, ContentStore, StoredFolder,
     file::MAX_REPEATED_PARTS,
+    incremental::LARGE_FILE_SIZE,
     index::Class,
     page::{Attributes, Child, Entry, EntryKind, FileContent, Page, Part, PartList, Root},
     record::{RecordedLeaf, Totals},
-    version::LARGE_FILE_SIZE,
     walk::Stamp,
 };
 

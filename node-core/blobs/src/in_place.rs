@@ -18,9 +18,9 @@ use covey_types::{ContentId, content::ObjectId};
 
 use crate::{
     ContentError, ContentStore, OutsideFiles, OutsidePlace, PathKind,
+    file_proxy::outside::{EntryChange, PlaceOperation, SavedState},
     page::{Attributes, Entry, EntryKind, FileContent},
     path::TreePath,
-    proxy::outside::{EntryChange, PlaceOperation, SavedState},
     store::hash,
     tree::OnDamage,
     walk::Exclusions,

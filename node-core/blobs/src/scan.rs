@@ -26,14 +26,14 @@ use crate::{
     ContentError, ContentStore, EvictionGuard, FileProxy, StoredFolder,
     builder::TreeBuilder,
     disk::{self, FileId, FolderHandle, Stat, StatKind},
+    file_proxy::ProxySession,
+    incremental::LARGE_FILE_SIZE,
     index::Class,
     open_entry::{OpenEntry, Source},
     page::{Attributes, Entry, EntryKind, FileContent},
     path::{Bytes, TreePath},
-    proxy::ProxySession,
     record::FolderRecord,
     record_cache::RecordReader,
-    version::LARGE_FILE_SIZE,
     walk::{self, DiskEntry},
 };
 

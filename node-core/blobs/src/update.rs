@@ -14,12 +14,12 @@ use covey_types::ContentId;
 use crate::{
     ContentError, ContentStore, builder,
     disk::{self, FolderHandle, Place, Stat, StatKind},
+    incremental::matching_chunks,
     page::{Attributes, Child, Entry, EntryKind, FileContent, Root},
     path::{PathCheck, TreePath},
     record::{FolderRecord, RecordedLeaf, Totals},
     record_cache::RecordReader,
     restore::set_attributes,
-    version::matching_chunks,
     walk::{self, DiskEntry},
 };
 

@@ -39,7 +39,7 @@ use super::{
     args::{AgentVerb, EverydayVerb, StartArgs},
     away,
     client::{Client, RESPONSE_TIMEOUT, TopicTable},
-    data, find, mcp, moves, node,
+    data, find_node, mcp, moves, node,
     out::{Out, table},
     spec,
     text::{self, NodeNameTable},
@@ -305,7 +305,7 @@ pub(super) fn agent_table(agents: &[AgentView], names: &NodeNameTable, now: Wall
 /// Starts an agent and waits until it runs.
 async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
     let mut spec = spec::from_args(args)?;
-    if let Some(keepers) = find::audience(client, &args.place.keepers).await? {
+    if let Some(keepers) = find_node::audience(client, &args.place.keepers).await? {
         spec.placement.keepers = keepers;
     }
     spec::describe_files(&spec).iter().for_each(|line| out.note(line));
@@ -318,7 +318,7 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
     let start_time =
         Duration::from_millis(spec.limits.start_ms) + REPLICA_MARGIN * (spec.replica_count() - 1);
     let pin = match &args.on {
-        Some(text) => Some(find::member(client, text).await?),
+        Some(text) => Some(find_node::member(client, text).await?),
         None => None,
     };
     if args.place.plan {

@@ -1,8 +1,8 @@
 //! Formats join plans and archives, and replays archives.
 
 use covey_node::{
-    archive::{Archive, ArchiveRow, ArchivedGroup, JoinPlan, Listed},
     control::{GetArchive, ListArchives, ReplayArchive},
+    former_cluster::{Archive, ArchiveRow, ArchivedGroup, JoinPlan, Listed},
     handle::{ArchivedKind, Replayed},
 };
 use covey_types::{Wall, scope::ReplicationScope};

@@ -16,6 +16,7 @@ use super::{CliResult, client::Client, package};
 mod adopt;
 mod agent;
 mod auction;
+mod autostart;
 pub(super) mod choices;
 mod confinement;
 mod coordination;
@@ -40,7 +41,6 @@ mod registry;
 mod reservation;
 mod schedule;
 mod secret;
-mod service;
 mod session;
 mod setting;
 mod stack_text;
@@ -53,6 +53,7 @@ pub(super) use agent::{
     StartArgs, TopicVerb, UpdateTarget, UpdateVerb,
 };
 pub(super) use auction::{AccountArg, AuctionVerb, CreateArgs, LedgerFormat, LedgerVerb};
+pub(super) use autostart::ServiceVerb;
 pub(super) use coordination::{
     BarrierVerb, CoordinationVerb, CounterVerb, DecisionVerb, ElectionVerb, HoldArgs, LockVerb,
     PrimitiveVerb, SemaphoreVerb, VariableVerb,
@@ -79,7 +80,6 @@ pub(super) use registry::RegistryVerb;
 pub(super) use reservation::{ReservationVerb, ReserveArgs};
 pub(super) use schedule::{ScheduleArgs, ScheduleVerb};
 pub(super) use secret::SecretVerb;
-pub(super) use service::ServiceVerb;
 pub(super) use session::{AskModelsArgs, SessionArgs, SessionVerb, SubjectArgs};
 pub(super) use setting::{ChangeArgs, IfArgs, SettingVerb};
 pub(super) use stack_text::{FileTransfer, StackTextVerb, TextSelector};
@@ -437,7 +437,7 @@ pub(super) enum Verb {
     /// Run a node without a window; or manage computers: invite, drain, revoke
     Node(Box<NodeArgs>),
     /// Start the node with the computer, without a window
-    #[command(after_help = service::SERVICE_HELP)]
+    #[command(after_help = autostart::SERVICE_HELP)]
     Service {
         #[command(subcommand)]
         verb: ServiceVerb,

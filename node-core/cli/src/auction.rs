@@ -4,7 +4,7 @@ pub(super) mod ledger;
 pub(super) mod reservation;
 mod tables;
 
-use covey_cluster_logic::economics::auction::{AuctionView, OfferTaken, commitment};
+use covey_cluster_logic::market::auction::{AuctionView, OfferTaken, commitment};
 use covey_node::{
     control::{
         AcceptPrice, BidInAuction, CancelAuction, CloseAuction, CommitBid, CreateAuction,
@@ -19,7 +19,7 @@ use super::{
     CliError, CliResult,
     args::{AccountArg, AuctionVerb, CreateArgs},
     client::Client,
-    find::member,
+    find_node::member,
     node,
     out::Out,
     text,

@@ -16,7 +16,7 @@ use super::{
     CliError, CliResult,
     args::{EventVerb, FilterArgs, QueryArgs},
     client::Client,
-    find, node,
+    find_node, node,
     out::{Out, table},
     text::{self, NodeNameTable},
 };
@@ -61,7 +61,7 @@ async fn query_from_filter(client: &Client, filter: FilterArgs) -> CliResult<Eve
     let origin = match node {
         Some(text) => {
             let nodes = client.request(&ListNodes {}).await?;
-            Some(find::node(&text, &find::named(&nodes))?)
+            Some(find_node::node(&text, &find_node::named(&nodes))?)
         }
         None => None,
     };

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_cluster_logic::guard::{BreakerPhase, GateView, GuardView, RateScope, RateView};
+use covey_cluster_logic::call_limits::{BreakerPhase, GateView, GuardView, RateScope, RateView};
 use covey_node::control::{GetGuard, ResetGuard, ResetRate};
 
 use crate::{

@@ -7,7 +7,7 @@ mod socket;
 
 use std::{path::Path, pin::pin, time::Duration};
 
-use covey_cluster_logic::balancer::{JobView, TaskPhase};
+use covey_cluster_logic::tasks::{JobView, TaskPhase};
 use covey_node::{
     control::{
         CancelTasks, GetJob, JobReply, JobRequest, ListJobs, ListLeftovers, ListNodes, RunJobs,
@@ -23,7 +23,7 @@ use super::{
     args::{JobArgs, JobVerb, RunArgs},
     client::{Client, RESPONSE_TIMEOUT},
     data::leftovers,
-    find, node,
+    find_node, node,
     out::{Out, failure, table},
     task,
     text::{self, NodeNameTable},
@@ -174,7 +174,7 @@ pub(super) async fn spec(client: &Client, args: JobArgs) -> CliResult<JobSpec> {
     let node = match on {
         Some(text) => {
             let nodes = client.request(&ListNodes {}).await?;
-            Some(find::node(&text, &find::named(&nodes))?)
+            Some(find_node::node(&text, &find_node::named(&nodes))?)
         }
         None => None,
     };

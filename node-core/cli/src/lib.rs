@@ -9,6 +9,7 @@ mod archive;
 mod args;
 mod assistant;
 mod auction;
+mod autostart;
 mod away;
 mod client;
 mod completion;
@@ -19,7 +20,7 @@ mod doctor;
 mod error;
 mod event;
 mod exec;
-mod find;
+mod find_node;
 mod guard;
 mod help;
 mod https;
@@ -41,7 +42,6 @@ mod registry;
 mod reserved;
 mod schedule;
 mod secret;
-mod service;
 mod session;
 mod setting;
 mod spec;
@@ -173,7 +173,7 @@ async fn run(covey: Covey, out: &Out) -> CliResult<()> {
         Verb::Coordination { verb } => coordination::run(&selector.client()?, out, verb).await,
         Verb::Setting { verb } => setting::run(&selector.client()?, out, verb).await,
         Verb::Node(args) => node::run(&selector, out, *args).await,
-        Verb::Service { verb } => Box::pin(service::run(&selector, out, verb)).await,
+        Verb::Service { verb } => Box::pin(autostart::run(&selector, out, verb)).await,
         Verb::Completion { shell } => completion::print_script(out, shell),
         Verb::Manual { folder } => clap_mangen::generate_to(help::command(), folder)
             .map_err(|source| CliError::Io { what: "write the manual pages", source }),

@@ -6,7 +6,7 @@ use covey_node::control::{
     ComputerLoad, ExportMetrics, GetLoad, GetMetrics, GetMetricsNow, GetMetricsToken, ListMetrics,
     ListNodes, MetricsNow, MetricsRead, SeriesView, WorkloadKind,
 };
-use covey_node_logic::monitor::{Metric, MetricUnit};
+use covey_node_logic::metrics::{Metric, MetricUnit};
 use covey_os::clock;
 use covey_types::{
     Name, NodeId, Wall,
@@ -17,7 +17,7 @@ use super::{
     CliResult,
     args::{MetricVerb, WindowArgs, export_format},
     client::Client,
-    find, node,
+    find_node, node,
     out::{Out, table},
     text::{self, NodeNameTable},
 };
@@ -305,7 +305,7 @@ pub(super) async fn subject(
     let nodes = client.request(&ListNodes {}).await?;
     let node_names: Vec<(NodeId, &str)> =
         nodes.iter().map(|node| (node.id, node.name.as_str())).collect();
-    Ok(Subject::Node(find::node(node.unwrap_or_default(), &node_names)?))
+    Ok(Subject::Node(find_node::node(node.unwrap_or_default(), &node_names)?))
 }
 
 /// Returns the span and the step of a window, in seconds.

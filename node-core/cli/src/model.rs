@@ -2,7 +2,7 @@
 
 mod key;
 
-use covey_cluster_logic::economics::reservation::{
+use covey_cluster_logic::market::reservation::{
     ReservationPhase, ReservationTarget, ReservationView,
 };
 use covey_node::{

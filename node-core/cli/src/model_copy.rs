@@ -15,7 +15,7 @@ use super::{
     CliError, CliResult,
     args::ModelCopyArgs,
     client::{Client, MAX_TIMEOUT},
-    find::member,
+    find_node::member,
     node,
     out::{Out, table},
     text::NodeNameTable,

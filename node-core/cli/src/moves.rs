@@ -12,7 +12,7 @@ use super::{
     CliError, CliResult,
     args::{DrainArgs, MoveArgs},
     client::{self, Client},
-    find,
+    find_node,
     out::Out,
     text, wait,
 };
@@ -49,7 +49,7 @@ pub(super) async fn relocate(client: &Client, out: &Out, args: MoveArgs) -> CliR
         let text = format!("{name} runs on any eligible node");
         return client.change(out, &MoveAgent { name, to: None, force }, &text).await;
     };
-    let to = find::member(client, &node).await?;
+    let to = find_node::member(client, &node).await?;
     let position = newest_position(client).await?;
     client.request(&MoveAgent { name: name.clone(), to: Some(to), force }).await?;
     if wait.is_zero() {
@@ -64,7 +64,7 @@ pub(super) async fn relocate(client: &Client, out: &Out, args: MoveArgs) -> CliR
 /// Drains a node, and waits until its agents run elsewhere.
 pub(super) async fn drain(client: &Client, out: &Out, args: DrainArgs) -> CliResult<()> {
     let DrainArgs { node: node_name, deadline, force, wait } = args;
-    let node = find::member(client, &node_name).await?;
+    let node = find_node::member(client, &node_name).await?;
     let mut hosted_agents = client.request(&ListAgents {}).await?;
     hosted_agents
         .retain(|agent| agent.node == Some(node) && agent.phase == Some(AgentPhase::Running));

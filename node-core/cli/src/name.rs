@@ -7,14 +7,14 @@ use covey_node::control::{
     ApiError, CountNames, Deregister, DeregisterMatching, ListNodes, Lookup, NameOutcomes,
     NameToRegister, Register, SetName, WaitForName,
 };
-use covey_node_logic::registry::{NameQuery, NameTerm, NameView};
+use covey_node_logic::name_registry::{NameQuery, NameTerm, NameView};
 use covey_types::{Name, metadata::Metadata};
 
 use crate::{
     CliError, CliResult,
     args::{NameVerb, TermArgs},
     client::{Client, RESPONSE_TIMEOUT},
-    find, node,
+    find_node, node,
     out::Out,
     text::{self, NodeNameTable},
 };
@@ -167,7 +167,7 @@ async fn search_terms(client: &Client, args: TermArgs) -> CliResult<Vec<NameTerm
     let on = match &args.on {
         Some(text) => {
             let nodes = client.request(&ListNodes {}).await?;
-            let node = find::node(text, &find::named(&nodes))?;
+            let node = find_node::node(text, &find_node::named(&nodes))?;
             Some(NameTerm::Node { node })
         }
         None => None,

@@ -28,7 +28,7 @@ use super::{
     CliError, CliResult,
     args::{NodeArgs, NodeSelector, NodeVerb, PortableChoice},
     client::{self, Client},
-    find, moves,
+    find_node, moves,
     out::{Out, table},
     pairing, reserved,
     text::{self, NodeNameTable},
@@ -179,7 +179,7 @@ pub(super) fn status_text(status: &StatusView) -> String {
 /// Prints the member that `text` names; `None` selects this node.
 async fn show(client: &Client, out: &Out, text: Option<&str>) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
-    let id = text.map(|text| find::node(text, &find::named(&nodes))).transpose()?;
+    let id = text.map(|text| find_node::node(text, &find_node::named(&nodes))).transpose()?;
     let node = nodes.iter().find(|node| id.map_or(node.this, |id| node.id == id));
     let node = node.ok_or_else(|| CliError::Failed("the node is no member".to_owned()))?;
     out.result(node, || {
@@ -295,7 +295,7 @@ async fn set_home(client: &Client, out: &Out, request: SetHome) -> CliResult<()>
 
 async fn revoke(client: &Client, out: &Out, text: &str, force: bool) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
-    let node = find::node(text, &find::named(&nodes))?;
+    let node = find_node::node(text, &find_node::named(&nodes))?;
     let text = format!("removed {text} ({}) from the cluster", node.short());
     // A running node hands its agents over first.
     client.request_within(&RevokeMember { node, force, lost: false }, client::MAX_TIMEOUT).await?;
@@ -312,14 +312,14 @@ async fn replace_token(client: &Client, out: &Out) -> CliResult<()> {
 
 async fn set_role(client: &Client, out: &Out, text: &str, role: Role) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
-    let node = find::node(text, &find::named(&nodes))?;
+    let node = find_node::node(text, &find_node::named(&nodes))?;
     let text = format!("changed the role of {text} ({}) to {}", node.short(), text::role(role));
     client.change(out, &SetRole { node, role }, &text).await
 }
 
 async fn wake(client: &Client, out: &Out, text: &str) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
-    let node = find::node(text, &find::named(&nodes))?;
+    let node = find_node::node(text, &find_node::named(&nodes))?;
     let text = format!("sent a wake-up signal to {text}; `covey node ls` shows when it is up");
     client.change(out, &WakeNode { node }, &text).await
 }
@@ -333,7 +333,9 @@ async fn log(
     search: Option<String>,
 ) -> CliResult<()> {
     let node = match text {
-        Some(text) => find::node(text, &find::named(&client.request(&ListNodes {}).await?))?,
+        Some(text) => {
+            find_node::node(text, &find_node::named(&client.request(&ListNodes {}).await?))?
+        }
         None => client.request(&GetStatus {}).await?.node,
     };
     let request = ReadNodeLog { node, lines: Some(lines), search };
@@ -343,7 +345,7 @@ async fn log(
 /// Prints the fail-over target of each agent of a node.
 async fn what_if(client: &Client, out: &Out, text: &str) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
-    let node = find::node(text, &find::named(&nodes))?;
+    let node = find_node::node(text, &find_node::named(&nodes))?;
     let targets = client.request(&WhatIfLost { node }).await?;
     let names = NodeNameTable(nodes.into_iter().map(|node| (node.id, node.name)).collect());
     out.result(&targets, || {

@@ -29,7 +29,7 @@ use super::{
     CliError, CliResult, archive,
     args::{AskArgs, JoinArgs},
     client::{Client, TopicTable},
-    find,
+    find_node,
     out::{Out, table},
     text, wait,
 };
@@ -133,7 +133,7 @@ pub(super) async fn ask(client: &Client, out: &Out, args: AskArgs) -> CliResult<
     let pairing = client.request(&GetPairing {}).await?;
     let nearby: Vec<_> =
         pairing.nearby.iter().map(|node| (node.node, node.name.as_str())).collect();
-    let node = find::node(&args.node, &nearby)?;
+    let node = find_node::node(&args.node, &nearby)?;
     send_join_request(client, out, node, args.wait).await
 }
 
@@ -369,7 +369,7 @@ pub(super) fn find_request<'a>(
     }
     let node_names: Vec<_> =
         requests.iter().map(|request| (request.node, request.name.as_str())).collect();
-    let node = find::node(text, &node_names)?;
+    let node = find_node::node(text, &node_names)?;
     let missing_error =
         || CliError::Failed(format!("there is no join request from node {}", node.short()));
     requests.iter().find(|request| request.node == node).ok_or_else(missing_error)

@@ -10,7 +10,7 @@ use crate::{
     CliError, CliResult,
     args::{QuestionArgs, QuestionVerb},
     client::{Client, RESPONSE_TIMEOUT},
-    find, node,
+    find_node, node,
     out::{Out, table},
     session::{WAITING_NOTE, briefing, is_rejection},
     text::{self, NodeNameTable},
@@ -41,7 +41,7 @@ async fn ask(client: &Client, out: &Out, args: QuestionArgs) -> CliResult<()> {
     let node = match to {
         Some(to) => {
             let nodes = client.request(&ListNodes {}).await?;
-            Some(find::node(&to, &find::named(&nodes))?)
+            Some(find_node::node(&to, &find_node::named(&nodes))?)
         }
         None => None,
     };

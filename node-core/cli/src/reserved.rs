@@ -1,6 +1,6 @@
 //! Reservations in words, for every command that names a holder.
 
-use covey_cluster_logic::economics::reservation::{
+use covey_cluster_logic::market::reservation::{
     ReservationPhase, ReservationTarget, ReservationTerms, ReservationView,
 };
 use covey_node::control::{ListReservations, format_local_time};

@@ -11,7 +11,7 @@ use super::{
     CliError, CliResult,
     args::SecretVerb,
     client::Client,
-    find, node,
+    find_node, node,
     out::{Out, table},
     text::{self, NodeNameTable},
 };
@@ -19,13 +19,13 @@ use super::{
 pub(super) async fn run(client: &Client, out: &Out, verb: SecretVerb) -> CliResult<()> {
     match verb {
         SecretVerb::Set { name, readers } => {
-            let audience = find::audience(client, &readers).await?;
+            let audience = find_node::audience(client, &readers).await?;
             let value = read_value(out, &format!("the value of {name}")).await?;
             client.request(&SetSecret { name: name.clone(), value, audience }).await?;
             out.done(&format!("set {name}; agents get the value at their next start"));
         }
         SecretVerb::Share { name, readers, operators } => {
-            let chosen = find::audience(client, &readers).await?;
+            let chosen = find_node::audience(client, &readers).await?;
             let audience = chosen.filter(|_| !operators).unwrap_or(Audience::Operators);
             client.request(&ShareSecret { name: name.clone(), audience }).await?;
             out.done(&format!(

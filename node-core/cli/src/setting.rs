@@ -18,7 +18,7 @@ use super::{
     CliError, CliResult,
     args::{ChangeArgs, IfArgs, SettingVerb},
     client::Client,
-    find, node,
+    find_node, node,
     out::{Out, table},
     text::{self, NodeNameTable},
 };
@@ -143,7 +143,7 @@ async fn change(
     let target = match node_name {
         Some(node_name) => {
             let nodes = client.request(&ListNodes {}).await?;
-            SettingTarget::Node(find::node(&node_name, &find::named(&nodes))?)
+            SettingTarget::Node(find_node::node(&node_name, &find_node::named(&nodes))?)
         }
         None => SettingTarget::Cluster,
     };

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_cluster_logic::balancer::{
+use covey_cluster_logic::tasks::{
     AgentLoadView, BalancerView, PreviewView, Queue, Stuck, TaskPhase, TaskView, TasksWaited,
 };
 use covey_node::control::{
@@ -241,7 +241,7 @@ fn preview_table(previews: &[PreviewView]) -> String {
     let header: Vec<&str> = header.iter().map(String::as_str).collect();
     let shares = previews.first().map(|preview| preview.shares.as_slice()).unwrap_or_default();
     let row =
-        |(index, share): (usize, &covey_cluster_logic::balancer::ShareView)| {
+        |(index, share): (usize, &covey_cluster_logic::tasks::ShareView)| {
             let mut row = vec![share.agent.to_string(), share.in_flight.to_string()];
             row.extend(previews.iter().map(|preview| {
                 preview.shares.get(index).map_or(0, |share| share.tasks).to_string()

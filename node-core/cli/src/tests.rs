@@ -29,7 +29,7 @@ use super::{
     args::{Covey, EverydayVerb, NodeVerb, StartArgs, Verb},
     client::Client,
     coordination::check_confirmed,
-    find,
+    find_node,
     node::status_text,
     out::{Out, clean, clean_lines, table},
     pairing::{find_request, requests_text},
@@ -322,18 +322,18 @@ fn error_marker_stays_on_its_own_line() {
 fn node_is_found_by_name_or_by_the_start_of_its_id() {
     let nodes = [(NodeId([0xaa; 32]), "otter"), (NodeId([0xab; 32]), "heron")];
 
-    assert_eq!(find::node("otter", &nodes).unwrap(), nodes[0].0);
-    assert_eq!(find::node("ABAB", &nodes).unwrap(), nodes[1].0);
-    assert_eq!(find::node(&nodes[1].0.to_string(), &[]).unwrap(), nodes[1].0);
-    assert!(find::node("ab", &nodes).is_err(), "two digits are an accident");
-    assert!(find::node("kitchen", &nodes).is_err());
+    assert_eq!(find_node::node("otter", &nodes).unwrap(), nodes[0].0);
+    assert_eq!(find_node::node("ABAB", &nodes).unwrap(), nodes[1].0);
+    assert_eq!(find_node::node(&nodes[1].0.to_string(), &[]).unwrap(), nodes[1].0);
+    assert!(find_node::node("ab", &nodes).is_err(), "two digits are an accident");
+    assert!(find_node::node("kitchen", &nodes).is_err());
 }
 
 #[test]
 fn ambiguous_node_is_refused_with_all_candidates() {
     let nodes = [(NodeId([0xaa; 32]), "otter"), (NodeId([0xab; 32]), "otter")];
 
-    let error = find::node("otter", &nodes).unwrap_err().to_string();
+    let error = find_node::node("otter", &nodes).unwrap_err().to_string();
 
     assert!(error.contains("otter (aaaaaaaa), otter (abababab)"), "{error}");
 }

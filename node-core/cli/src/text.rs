@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_cluster_logic::settings;
-use covey_node::observe::sentence::Sentence;
-pub(super) use covey_node::observe::sentence::format_time;
+use covey_node::observe::event_text::Sentence;
+pub(super) use covey_node::observe::event_text::format_time;
 use covey_node_logic::{
     message::DiscoveryMethod,
     node::{AgentHealth, AgentView, NodeState},

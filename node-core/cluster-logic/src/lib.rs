@@ -39,15 +39,15 @@ macro_rules! from_commands {
     )*};
 }
 
-pub mod balancer;
+pub mod call_limits;
 pub mod cluster_state;
 pub mod coordination;
-pub mod economics;
-pub mod guard;
+pub mod market;
 pub mod name_leases;
 pub mod questions;
 pub mod request_key;
 pub mod schedules;
 pub mod sessions;
 pub mod settings;
+pub mod tasks;
 pub mod workflows;

@@ -21,7 +21,7 @@
 //! # Out of scope
 //!
 //! The node decides for how long it may use a name, in
-//! [`cluster_state::LeaseUpdate`](crate::cluster_state::LeaseUpdate) and `registry/grants.rs`. The
+//! [`cluster_state::LeaseUpdate`](crate::cluster_state::LeaseUpdate) and `name_registry/grants.rs`. The
 //! Raft leader times the leases, and proposes their expiry.
 
 mod command;

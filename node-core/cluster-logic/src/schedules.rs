@@ -30,4 +30,4 @@ pub use command::{ScheduleCommand, ScheduleError, ScheduleResponse};
 pub use machine::Schedules;
 pub use schedule::{MissedRule, OverlapRule, RunState, Schedule, SchedulePlan, ScheduledRun};
 
-pub use crate::balancer::AloneRule;
+pub use crate::tasks::AloneRule;

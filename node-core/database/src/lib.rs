@@ -23,11 +23,11 @@
 //! The driver holds the lock that keeps two nodes out of one folder, and reacts to a damaged
 //! database.
 
+mod checksum;
 mod columns;
 mod error;
+mod event_tail;
 mod events;
-mod expire;
-mod follow;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 mod integrity;
@@ -37,9 +37,9 @@ mod outdated;
 mod quarantine;
 mod query;
 mod recovery_file;
+mod retention;
 mod rows;
 mod schema;
-mod seal;
 mod sql;
 mod statistics;
 #[cfg(test)]
@@ -48,7 +48,7 @@ mod writer;
 
 pub use columns::StoredAddresses;
 pub use error::{Damage, EventReadError, StoreError, StoreFault};
-pub use follow::{EventGap, FollowPage, FollowPosition, FollowPositionError};
+pub use event_tail::{EventGap, FollowPage, FollowPosition, FollowPositionError};
 pub use open::{Edge, Store};
 pub use outdated::outdated_format;
 pub use quarantine::{

@@ -10,11 +10,11 @@ use futures::TryStreamExt as _;
 use serde::de::DeserializeOwned;
 
 use super::{
+    checksum::unseal,
     columns::{StoredAddresses, node_of},
     error::{BadRow, StoreError},
     events::{self, COLUMNS, JOINS},
     rows,
-    seal::unseal,
     sql::{self, QueryBuilder, Sqlite, SqliteConnection},
 };
 

@@ -13,8 +13,8 @@ use tokio::sync::{mpsc, oneshot, watch};
 use super::{
     columns::StoredAddresses,
     error::{Damage, EventReadError, StoreError, StoreFault},
+    event_tail::{self, FollowPage, FollowPosition},
     events::Ids,
-    follow::{self, FollowPage, FollowPosition},
     integrity,
     load::{self, load},
     query::{self, StoreEventPage, StoreEventQuery},
@@ -196,7 +196,7 @@ impl Store {
         position: &FollowPosition,
         limit: u32,
     ) -> Result<FollowPage, EventReadError> {
-        self.report_damage(follow::follow(&self.readers, position, limit).await)
+        self.report_damage(event_tail::follow(&self.readers, position, limit).await)
     }
 
     /// Returns the position before the oldest or after the newest events.
@@ -206,8 +206,8 @@ impl Store {
     /// See [`EventReadError`].
     pub async fn event_position(&self, edge: Edge) -> Result<FollowPosition, EventReadError> {
         self.report_damage(match edge {
-            Edge::Oldest => follow::start(&self.readers).await,
-            Edge::Newest => follow::end(&self.readers).await,
+            Edge::Oldest => event_tail::start(&self.readers).await,
+            Edge::Newest => event_tail::end(&self.readers).await,
         })
     }
 

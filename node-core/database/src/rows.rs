@@ -13,9 +13,9 @@ use covey_types::{Name, NodeId, Wall, event::EventRecord, wire};
 use tokio::try_join;
 
 use super::{
+    checksum::seal,
     columns::{StoredAddresses, column},
     events::{EncodedEvent, EventRow, Ids},
-    seal::seal,
     sql::{self, AssertSqlSafe, QueryBuilder, SqlSafeStr as _, Sqlite, SqliteConnection},
 };
 

@@ -11,7 +11,7 @@ use super::{
     columns::{column, node_of},
     error::{BadRow, EventReadError},
     events::{COLUMNS, JOINS, agent_of, event_of, has_valid_checksum, kind_of},
-    expire,
+    retention,
     sql::{self, QueryBuilder, Row as _, Sqlite, SqlitePool},
 };
 
@@ -86,7 +86,7 @@ pub(super) async fn statistics(
     };
     let origins = rows.into_iter().map(to_origin).collect::<Result<_, BadRow>>()?;
     let mut connection = pool.acquire().await?;
-    let bytes = expire::size(&mut connection).await?;
+    let bytes = retention::size(&mut connection).await?;
     let file_bytes = tokio::fs::metadata(path).await.map_err(sql::Error::Io)?.len();
     Ok(StoreEventStatistics { bytes, file_bytes, origins })
 }

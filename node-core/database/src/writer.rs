@@ -19,9 +19,9 @@ use super::{
     columns::StoredAddresses,
     error::{BadRow, StoreFault, is_damage},
     events::Ids,
-    expire::{self, ExpiredEvents},
     load,
     recovery_file::RecoveryFileWriter,
+    retention::{self, ExpiredEvents},
     rows::{self, RecordBatch},
     sql::{self, ConnectOptions as _, Connection as _, SqliteConnectOptions, SqliteConnection},
 };
@@ -416,7 +416,7 @@ impl StoreWriter {
         self.growth = (expiry.bytes, 0);
         let result = match &self.unwritten {
             None if self.damage.is_none() => {
-                expire::expire(&mut self.file.connection, expiry).await
+                retention::expire(&mut self.file.connection, expiry).await
             }
             Some(_) | None => Ok(ExpiredEvents::default()),
         };

@@ -3,7 +3,6 @@
 mod configs;
 mod environment;
 mod health;
-mod keys;
 mod load;
 mod merge;
 mod network;
@@ -13,6 +12,7 @@ mod resources;
 mod service;
 #[cfg(test)]
 mod tests;
+mod unsupported_keys;
 mod values;
 mod volumes;
 
@@ -58,8 +58,10 @@ fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPl
         let note = format!("{} is merged into the file, as by Compose", path.display());
         notes.add(ImportNoteKind::Changed, None, note);
     }
-    if let Some((key, _)) = root.pairs().iter().find(|(key, _)| !keys::is_top_level(key)) {
-        return Err(keys::refusal(key));
+    if let Some((key, _)) =
+        root.pairs().iter().find(|(key, _)| !unsupported_keys::is_top_level(key))
+    {
+        return Err(unsupported_keys::refusal(key));
     }
     let compose_name = project_name(source, &root, variables)?;
     let name = agent_name(source.options.prefix.as_ref(), &compose_name)?;

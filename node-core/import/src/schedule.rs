@@ -1,8 +1,8 @@
 //! Schedules as a file states them.
 
 use covey_cluster_logic::{
-    balancer::NewTask,
     schedules::{AloneRule, MissedRule, OverlapRule},
+    tasks::NewTask,
 };
 use covey_types::{Name, agent::TaskPriority, job::JobSpec};
 use serde::{Deserialize, Serialize};

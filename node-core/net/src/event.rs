@@ -16,7 +16,7 @@ use tokio::{
 };
 use tokio_util::compat::{Compat, FuturesAsyncReadCompatExt as _};
 
-use super::report::DuplicateIdentity;
+use super::diagnostics::DuplicateIdentity;
 
 /// Input for the node, or the error that another machine runs with this node's key. That error is
 /// reported at each contact with the other machine.

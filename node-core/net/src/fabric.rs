@@ -45,14 +45,14 @@ use self::{
 };
 use super::{
     address,
-    book::{AddressBook, AddressOrigin},
+    address_book::{AddressBook, AddressOrigin},
+    diagnostics::{SourceKind, SourceReport, SourceState},
     event::{FabricTunnel, FrameSink, NetEvent},
     lanes::{self, BrokenStream, SendQueues, StreamRequest},
     limits::TICK_INTERVAL,
     listen::Listeners,
     outbox::DriverOutbox,
-    report::{SourceKind, SourceReport, SourceState},
-    translate::{node_of, peer_of},
+    peer_id::{node_of, peer_of},
 };
 
 /// Command to the fabric.

@@ -4,14 +4,14 @@ use covey_simulator::fuzz::{Parser, consume, seeds_of};
 
 use crate::{
     address::TypedAddress,
-    beacon,
     dns::DnsName,
     lobby::{CheckQuestion, CheckReply},
+    multicast,
 };
 
 /// Parsers of this crate.
 pub const PARSERS: &[Parser] = &[
-    beacon::fuzz::PARSER,
+    multicast::fuzz::PARSER,
     Parser::wire::<CheckQuestion>("check-question"),
     Parser::wire::<CheckReply>("check-reply"),
     Parser::new("address", check_address, || {

@@ -10,17 +10,17 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use super::{
     address::TypedAddress,
-    beacon::Beacons,
-    book::AddressBook,
+    address_book::AddressBook,
     config::PeerAddresses,
-    duplicate::DetectedDuplicate,
+    diagnostics::{Evidence, PortReport},
+    duplicate_identity::DetectedDuplicate,
     error::{DialAddressError, Network, SendError},
     event::Tunnel,
     fabric, interfaces,
     lanes::{Lane, SendQueues},
     limits::{MAX_TUNNELS, PROVIDER_QUEUE},
     lobby, local_names,
-    report::{Evidence, PortReport},
+    multicast::Beacons,
 };
 
 /// Handle of the running networks; cheap to clone. Dropping the last clone stops the networks.

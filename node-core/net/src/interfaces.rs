@@ -4,7 +4,7 @@ use std::{collections::BTreeSet, io, net::IpAddr};
 
 use if_addrs::{IfAddr, IfOperStatus, Interface};
 
-use super::report::InterfaceAddress;
+use super::diagnostics::InterfaceAddress;
 
 /// Interface and address family usable for multicast.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

@@ -14,19 +14,19 @@
 //! meaning of frames belongs to the RPC layer.
 
 mod address;
-mod beacon;
-mod book;
-mod bucket;
+mod address_book;
 mod config;
+mod connection_limits;
+mod diagnostics;
 mod dns;
-mod duplicate;
+mod duplicate_identity;
 mod error;
 mod event;
 mod fabric;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 mod handle;
-mod hedged;
+mod hedged_dial;
 mod instance;
 mod interfaces;
 mod lanes;
@@ -34,28 +34,28 @@ mod limits;
 mod listen;
 mod lobby;
 mod local_names;
+mod multicast;
 mod networks;
 mod outbox;
-mod report;
+mod peer_id;
+mod rate_limit;
 mod same_machine;
-mod sources;
 mod start;
 #[cfg(test)]
 mod tests;
-mod translate;
 mod transport;
 mod uplink;
 
 pub use config::{DEFAULT_FABRIC_PORT, DEFAULT_LOBBY_PORT, NetConfig, PeerAddresses, SourceScope};
+pub use diagnostics::{
+    CheckFailure, DuplicateIdentity, Evidence, InterfaceAddress, MulticastCheck, MulticastFailure,
+    PeerAnswer, PeerCheck, PortReport, ProbeResult, SourceKind, SourceReport, SourceState,
+};
 pub use error::{DialAddressError, NetError, Network, SendError};
 pub use event::{ByteStream, FrameSink, NetEvent, TrafficClass, Tunnel};
 pub use handle::Net;
 pub use interfaces::{ipv4_addresses, is_on_link};
 pub use limits::MAX_FRAME;
 pub use networks::local_networks;
-pub use report::{
-    CheckFailure, DuplicateIdentity, Evidence, InterfaceAddress, MulticastCheck, MulticastFailure,
-    PeerAnswer, PeerCheck, PortReport, ProbeResult, SourceKind, SourceReport, SourceState,
-};
 pub use start::{PendingFabric, start};
 pub use uplink::probe_uplink;

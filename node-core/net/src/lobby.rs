@@ -47,8 +47,8 @@ use self::{
 };
 use super::{
     address,
-    beacon::{Beacons, DuplicateSighting},
-    book::{AddressBook, AddressOrigin},
+    address_book::{AddressBook, AddressOrigin},
+    diagnostics::{PeerCheck, SourceReport},
     dns::DnsLookup,
     error::DialAddressError,
     event::NetEvent,
@@ -56,10 +56,10 @@ use super::{
     lanes::SendQueues,
     limits::TICK_INTERVAL,
     listen::Listeners,
+    multicast::{Beacons, DuplicateSighting},
     outbox::DriverOutbox,
-    report::{PeerCheck, SourceReport},
+    peer_id::node_of,
     same_machine,
-    translate::node_of,
 };
 
 /// Command to the lobby.

@@ -6,11 +6,10 @@ use covey_os::{entropy, task::TaskSet};
 use tokio::sync::{mpsc, watch};
 
 use super::{
-    beacon::{self, Beacons},
-    book::AddressBook,
+    address_book::AddressBook,
     config::NetConfig,
     dns,
-    duplicate::{self, DetectedDuplicate},
+    duplicate_identity::{self, DetectedDuplicate},
     error::{NetError, Network},
     event::{FrameSink, NetEvent},
     fabric::{self, Fabric},
@@ -20,7 +19,8 @@ use super::{
     limits::{COMMAND_QUEUE, EVENT_QUEUE},
     listen::Listeners,
     lobby::{self, Lobby, Search},
-    same_machine, translate,
+    multicast::{self, Beacons},
+    peer_id, same_machine,
 };
 
 /// Capacity of the queue of duplicate-identity sightings: a single sighting suffices.
@@ -58,8 +58,8 @@ pub fn start(
         let source = "the key is no Ed25519 secret".into();
         NetError::Setup { network: Network::Fabric, source }
     };
-    let key = translate::keypair(config.key).ok_or_else(bad_key)?;
-    let node = translate::node_of(&key.public().to_peer_id()).ok_or_else(bad_key)?;
+    let key = peer_id::keypair(config.key).ok_or_else(bad_key)?;
+    let node = peer_id::node_of(&key.public().to_peer_id()).ok_or_else(bad_key)?;
     let setup_error = |source| NetError::Setup { network: Network::Fabric, source };
     let mut fabric_swarm = fabric::swarm(&key).map_err(setup_error)?;
     let mut lobby_swarm = lobby::swarm(&key, config.lobby_sources)?;
@@ -88,12 +88,17 @@ pub fn start(
     let duplicates = DetectedDuplicate::default();
     // The lobby holds `alive`. Dropping it ends the tasks that are wrapped in `until_lobby_ends`.
     let (alive, lobby_end) = watch::channel(());
-    let detection =
-        duplicate::run(node, instance, duplicates.clone(), sighting_receiver, events.clone());
+    let detection = duplicate_identity::run(
+        node,
+        instance,
+        duplicates.clone(),
+        sighting_receiver,
+        events.clone(),
+    );
     tasks.spawn_critical("duplicate detection", until_lobby_ends(lobby_end.clone(), detection));
     if config.mdns {
         let beacon =
-            beacon::run(node, instance.number, beacons.clone(), book.clone(), sightings.clone());
+            multicast::run(node, instance.number, beacons.clone(), book.clone(), sightings.clone());
         tasks.spawn_critical("beacons", until_lobby_ends(lobby_end, beacon));
     }
     let same_machine = config.same_machine.is_some();

@@ -26,7 +26,7 @@ use libp2p::{
 
 use super::{
     address,
-    hedged::Hedged,
+    hedged_dial::Hedged,
     limits::{CONNECT_TIMEOUT, DIAL_TIMEOUT, MAX_DIAL_ADDRESSES},
 };
 

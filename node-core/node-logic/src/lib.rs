@@ -30,19 +30,19 @@
 //! ```
 
 pub mod crdt;
-pub mod data;
+pub mod data_folders;
 pub mod event_store;
 pub mod gossip;
 pub mod membership;
 pub mod message;
+pub mod metrics;
 pub mod migration;
-pub mod monitor;
+pub mod name_registry;
 pub mod node;
 pub mod outbox;
 pub mod pairing;
 pub mod problems;
 pub mod records;
-pub mod registry;
 pub mod routes;
 pub mod secrets;
 pub mod supervision;

@@ -11,20 +11,21 @@
 //! event is left.
 
 mod authority;
+mod availability;
 mod bidder;
 mod cluster;
 mod command;
 mod confirm;
 mod crdt;
 mod default_names;
+mod drain;
 mod event_limit;
 mod exec;
 mod exposure;
 mod graceful_leave;
-mod hand_over;
 mod headline;
 mod health;
-mod home;
+mod home_networks;
 mod images;
 mod input;
 mod invites;
@@ -41,7 +42,6 @@ mod requirements;
 mod restore;
 mod secrets;
 mod settings;
-mod sighting;
 mod succession;
 mod takeovers;
 mod task_candidates;
@@ -53,6 +53,7 @@ mod versions;
 mod view;
 mod writes;
 
+pub use availability::{Evidence, Observation, OutageCause, ServiceState, Sighting};
 pub use command::Command;
 pub use exposure::{Exposure, HeldCopy};
 pub use images::{ImageState, ImagesView, ServiceImageView, UndoView, WatchedImages};
@@ -60,7 +61,6 @@ pub use input::Input;
 pub use machine::Node;
 pub use model_keys::{ModelKeyCommand, ModelKeyState};
 pub use restore::{Machine, Restore, StoredState};
-pub use sighting::{Evidence, Observation, OutageCause, ServiceState, Sighting};
 pub use succession::SuccessionView;
 pub use versions::{SpecVersionState, SpecVersionView};
 pub use view::{

@@ -24,19 +24,19 @@
 //!
 //! Thresholds: `monitor`. HTTP and email: `covey_node::serve::notifications`.
 
+mod data_at_risk;
 mod key;
 mod notification;
 mod remedy;
-mod stake;
 mod view;
 mod watch;
 
 pub use covey_types::alert::{ProblemKind, ProblemSeverity};
+pub use data_at_risk::{DataAtStake, Operation};
 pub use key::{ProblemCommand, ProblemKey};
 pub(crate) use key::{alerts, dismissals};
 pub(crate) use notification::Deliveries;
 pub use notification::{DeliveryOutcome, Notification, NotificationContent};
 pub use remedy::{Remedy, RemedyAction};
-pub use stake::{DataAtStake, Operation};
 pub use view::{ProblemView, rule_title};
 pub(crate) use watch::ProblemWatch;

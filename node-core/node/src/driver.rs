@@ -31,7 +31,7 @@ mod names;
 mod parts;
 mod problems;
 mod quarantine;
-mod reserve;
+mod reserve_file;
 mod restore;
 mod route_requests;
 mod supervise;

@@ -12,13 +12,13 @@ use tempfile::tempdir;
 use crate::{
     StartOptions,
     base::invite::InviteLink,
-    content::ContentRequest,
+    blob_transfer::ContentRequest,
     control::StartWorkflow,
     observe::{
         inspect::{
             LinksQuery, MethodsQuery, NodeLogQuery, RemovalQuery, ServicesQuery, StateQuery,
         },
-        monitor::{MetricQuery, MirrorQuery},
+        metrics::{MetricQuery, MirrorQuery},
         traces::{SpansQuery, TracesQuery},
         traffic::TrafficReport,
     },

@@ -1,8 +1,8 @@
 //! API of a running node, for programs and for the control interface.
 
 mod archive;
+mod call_limits;
 mod crdt;
-mod guard;
 mod jobs;
 mod logs;
 mod replay;
@@ -17,9 +17,9 @@ use covey_database::{EventReadError, StoreEventPage, StoreEventQuery};
 use covey_net::MulticastFailure;
 use covey_node_logic::{
     Command, CommandOutcome, Node,
+    name_registry::NameCommand,
     node::PlacementView,
     outbox::{NameOutcome, NameOwner, Route},
-    registry::NameCommand,
     supervision::DetachReason,
 };
 use covey_types::{Name, NodeId};

@@ -5,20 +5,20 @@
 //! ([`driver`]) that feeds a [`covey_node_logic::Node`] and executes its effects. [`NodeHandle`] is the API
 //! of a running node; [`control`] exposes it as typed commands, which [`endpoints`] serves over HTTP.
 //!
-//! The modules form layers, and each imports only earlier ones: [`base`], `guard`, [`rpc`], `content`,
-//! [`settings`], [`archive`], [`observe`], [`serve`], [`work`], [`decide`], [`driver`], [`handle`],
+//! The modules form layers, and each imports only earlier ones: [`base`], `call_limits`, [`rpc`], `blob_transfer`,
+//! [`settings`], [`former_cluster`], [`observe`], [`serve`], [`work`], [`decide`], [`driver`], [`handle`],
 //! `operations`, [`control`], [`endpoints`], `start`.
 
-pub mod archive;
 pub mod base;
-mod content;
+mod blob_transfer;
+mod call_limits;
 pub mod control;
 pub mod decide;
 pub mod driver;
 pub mod endpoints;
+pub mod former_cluster;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
-mod guard;
 pub mod handle;
 pub mod observe;
 mod operations;

@@ -3,9 +3,9 @@
 pub(crate) mod availability;
 pub(crate) mod change_events;
 pub mod doctor;
+pub mod event_text;
 pub mod inspect;
 pub(crate) mod log_copies;
-pub mod monitor;
-pub mod sentence;
+pub mod metrics;
 pub mod traces;
 pub(crate) mod traffic;

@@ -1,13 +1,13 @@
 //! Access to agents from outside: the gateway, HTTPS, language models, MCP, metrics, and wake on LAN.
 //! Also notifications to the devices of people.
 
+pub(crate) mod client_keys;
 pub(crate) mod gateway;
 pub mod https;
-pub(crate) mod keys;
 pub mod mcp;
 pub(crate) mod model_copies;
 pub mod models;
 pub(crate) mod notifications;
 pub(crate) mod reservations;
 pub(crate) mod scrape;
-pub mod wake;
+pub mod wake_on_lan;

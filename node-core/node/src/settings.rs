@@ -14,16 +14,16 @@
 //!
 //! Checked by `settings/tests.rs` and `tests/cluster/settings.rs`.
 
+mod apply;
 pub(crate) mod file;
-mod follow;
 mod machine;
 mod pending;
 #[cfg(test)]
 mod tests;
 mod view;
 
+pub(crate) use apply::start;
 pub(crate) use file::SettingsFile;
-pub(crate) use follow::start;
 pub use machine::{LocalSettingsError, NodeSettings};
 pub use pending::PendingChange;
 pub use view::{PendingView, SettingsView};

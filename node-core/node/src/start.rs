@@ -17,11 +17,11 @@ use tokio::sync::{mpsc, watch};
 
 use crate::{
     NodeHandle, StartOptions,
-    archive::Archives,
     base::{
         Base, options::join_key, requests::RequestQueue, supervisor::Supervisor, tunnel::Tunnels,
     },
-    content::{self, Content},
+    blob_transfer::{self, Content},
+    call_limits::{self, Guard, Rules},
     control::AgentApi,
     decide::{
         clock_sync,
@@ -34,16 +34,19 @@ use crate::{
         adapters::{self, FabricSink, FabricTransport},
         identity,
     },
-    guard::{self, Guard, Rules},
+    former_cluster::Archives,
     observe::{
-        availability, change_events, doctor::DoctorConfig, inspect, log_copies, monitor, traces,
+        availability, change_events, doctor::DoctorConfig, inspect, log_copies, metrics, traces,
     },
     rpc::{HostedAgents, NodeRpc, Routes, Rpc, handoff},
-    serve::{gateway, https, mcp, model_copies, models, notifications, scrape, wake::WakeOnLan},
+    serve::{
+        gateway, https, mcp, model_copies, models, notifications, scrape, wake_on_lan::WakeOnLan,
+    },
     settings::{self, NodeSettings, SettingsFile},
     work::{
-        balancer, catalogs, exec, images, jobs, last_exports, leftovers, maps, messages::Messages,
-        mounts, power, preflight, retirement, schedules, services, snapshots, stacks,
+        exec, images, jobs, last_exports, leftovers, maps, messages::Messages, mounts, power,
+        preflight, retirement, schedules, snapshot_catalogs, snapshots, stack_services, stacks,
+        tasks,
     },
 };
 
@@ -181,15 +184,15 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     let jobs = jobs::start(&base, content.clone(), path.clone(), cpus)
         .map_err(|source| StartError::Folder { path, source })?;
 
-    guard::start(&base, rpc.guard().clone());
+    call_limits::start(&base, rpc.guard().clone());
     handoff::start(&base, &rpc);
-    content::start(&base, &content);
+    blob_transfer::start(&base, &content);
     settings::start(&base, settings.clone(), rpc.guard().clone(), content.clone());
 
     change_events::start(&base);
     inspect::start(&base, &rpc);
     log_copies::start(&base, rpc.clone());
-    let monitor = monitor::start(&base, &rpc, &settings, options.data_dir.clone(), sampler, cpus);
+    let monitor = metrics::start(&base, &rpc, &settings, options.data_dir.clone(), sampler, cpus);
     let availability = availability::start(&base, &rpc, options.path("uptime"), names.clone());
     let traces = traces::start(&base, &rpc, settings.clone());
 
@@ -215,11 +218,11 @@ fn start_features(options: &StartOptions, foundation: Foundation) -> Result<Node
     let mcp = mcp::start(&base, gateway.with_own_connections(), names);
 
     let messages = Messages::new(&base, rpc.clone(), traces);
-    balancer::start(&base, messages.clone(), settings);
+    tasks::start(&base, messages.clone(), settings);
     let maps = maps::start(&base, jobs.clone(), options.path("maps"));
-    catalogs::start(&base);
+    snapshot_catalogs::start(&base);
     snapshots::start(&base, &rpc);
-    services::start(&base, &rpc);
+    stack_services::start(&base, &rpc);
     mounts::start(&base, &rpc);
     last_exports::start(&rpc, options.path(last_exports::FILE));
     leftovers::start(&base, &rpc);

@@ -1,7 +1,5 @@
 //! Work that the cluster distributes: tasks, jobs, schedules, and the data of agents.
 
-pub(crate) mod balancer;
-pub(crate) mod catalogs;
 pub(crate) mod event_feeds;
 pub(crate) mod exec;
 pub(crate) mod images;
@@ -15,6 +13,8 @@ pub(crate) mod power;
 pub(crate) mod preflight;
 pub(crate) mod retirement;
 pub(crate) mod schedules;
-pub(crate) mod services;
+pub(crate) mod snapshot_catalogs;
 pub(crate) mod snapshots;
+pub(crate) mod stack_services;
 pub(crate) mod stacks;
+pub(crate) mod tasks;

@@ -41,15 +41,15 @@ use self::{
     voters::{MembershipSnapshot, VoterReconciler, VoterThresholds},
 };
 use super::{
-    calls::{RaftCallError, RaftCalls, RaftTransport},
     clock::LeaderClock,
     disk::LogDisk,
     error::{ConsensusError, ProposeError},
     log::RaftLog,
     network::{RECENT_ACK_WINDOW, RaftLinks},
-    numbers::{ProposalNumber, ProposalNumbers},
     packet::{RaftRequest, RaftResponse},
-    state::{LogEnd, StateMachine},
+    peer_client::{RaftCallError, RaftCalls, RaftTransport},
+    proposal_numbers::{ProposalNumber, ProposalNumbers},
+    state_machine::{LogEnd, StateMachine},
     types::{Metrics, Raft, RaftGroupId, RaftId, ServerMetrics},
     view::{GroupView, RaftMemberView, RaftRole},
 };

@@ -17,7 +17,7 @@ use tokio::{
 use super::{
     ConsensusError, MembershipSnapshot, ProposeError, QuarantineError, RaftGroup, RaftGroupId,
     RaftStoreFault, RaftTransport, RecoveryError, VoterThresholds,
-    follow::{ClusterContext, GroupFollower, NewGeneration, QuarantineRequest},
+    lifecycle::{ClusterContext, GroupFollower, NewGeneration, QuarantineRequest},
 };
 
 /// Capacity for requests to quarantine a store.

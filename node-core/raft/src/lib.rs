@@ -29,45 +29,45 @@
 //!
 //! [openraft]: https://docs.rs/openraft
 
-mod answers;
-mod calls;
 mod clock;
+mod coordination;
 mod disk;
 mod error;
 mod fault;
-mod follow;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
 mod group;
 mod handle;
 mod leave;
+mod lifecycle;
 mod log;
 mod network;
-mod numbers;
 mod packet;
-mod primitives;
+mod peer_client;
+mod proposal_numbers;
 mod recovery;
 mod replication;
 mod runtime;
-mod state;
+mod server;
+mod state_machine;
 #[cfg(test)]
 mod tests;
 mod timing;
 mod types;
 mod view;
 
-pub use calls::RaftTransport;
+pub use coordination::{
+    Acquire, AgentLeaseView, Arrive, CoordinationView, Freshness, Primitives, VariableWrites,
+};
 pub use error::{ConsensusError, ProposeError};
 pub use fault::{QuarantineError, RaftStoreFault};
-pub use follow::NewGeneration;
 pub use group::overlay::PeerLoss;
 pub use group::voters::{MembershipSnapshot, PeerProgress, VoterThresholds};
 pub use group::{PROPOSE_TIMEOUT, RaftGroup};
 pub use handle::ConsensusHandle;
-pub use numbers::ProposalNumber;
-pub use primitives::{
-    Acquire, AgentLeaseView, Arrive, CoordinationView, Freshness, Primitives, VariableWrites,
-};
+pub use lifecycle::NewGeneration;
+pub use peer_client::RaftTransport;
+pub use proposal_numbers::ProposalNumber;
 pub use recovery::{RecoveryError, RecoveryPreview};
 pub use types::RaftGroupId;
 pub use view::{GroupView, RaftMemberView, RaftRole};

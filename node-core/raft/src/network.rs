@@ -13,9 +13,9 @@ use openraft::{
 use tokio::time::{Instant, timeout};
 
 use super::{
-    calls::{RaftCallError, RaftCalls},
     disk::LogDisk,
     packet::{RaftRequest, RaftResponse},
+    peer_client::{RaftCallError, RaftCalls},
     replication::ReplicationStream,
     types::{RaftId, RaftNode, Types},
 };

@@ -11,7 +11,7 @@ use parking_lot::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep_until};
 
 use super::{
-    calls::RaftCalls,
+    peer_client::RaftCalls,
     types::{LogId, RaftId, RaftNode, Types},
 };
 

@@ -1,7 +1,7 @@
 //! Runtime of openraft: tokio, without openraft's timeouts for requests.
 //!
 //! openraft 0.9 limits a request to one heartbeat interval or to the shortest election timeout, and
-//! cannot change these limits at run time. [`RaftCalls`](super::calls::RaftCalls) derives the
+//! cannot change these limits at run time. [`RaftCalls`](super::peer_client::RaftCalls) derives the
 //! timeout of each request from the measured round trips instead.
 
 use std::time::Duration;

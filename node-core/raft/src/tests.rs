@@ -29,10 +29,10 @@ use std::{
 
 use bytes::Bytes;
 use covey_cluster_logic::{
-    balancer::{self, NewTask, TaskPayload},
     cluster_state::{ApplyResponse, Assertion, ClusterState, ProposalEntry},
     coordination::{Coordination, CoordinationCommand, CoordinationError, CoordinationResponse},
     request_key::IdempotencyKey,
+    tasks::{self, NewTask, TaskPayload},
 };
 use covey_types::{
     ClusterId, Epoch, Name, NodeId, Wall,
@@ -486,8 +486,8 @@ async fn reads_see_all_acknowledged_writes() {
 }
 
 /// Returns a command that submits one task.
-fn submit_task() -> balancer::TaskCommand {
-    balancer::TaskCommand::Submit(vec![NewTask {
+fn submit_task() -> tasks::TaskCommand {
+    tasks::TaskCommand::Submit(vec![NewTask {
         queue: "a".parse().unwrap(),
         payload: TaskPayload::Call { method: "do".to_owned(), params: "1".to_owned() },
         priority: TaskPriority::Normal,

@@ -53,7 +53,7 @@ use crate::{
         local_port::LocalPort,
         mailbox::{Mailbox, PendingAnswer},
         mcp::{self, McpServer},
-        program, programs,
+        program, resources,
         table::{InstanceLookup, InstanceTable},
     },
 };
@@ -525,7 +525,7 @@ impl Host {
                     order = orders.recv() => Some(ended_by(order)),
                 };
                 let log = self.inner.logs.open(&name);
-                let context = programs::ProgramParts {
+                let context = resources::RunContext {
                     instance: &agent.instance,
                     spec: &spec,
                     mailbox,

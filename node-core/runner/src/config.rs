@@ -8,7 +8,7 @@ use std::{
 use covey_blobs::ContentStore;
 use covey_types::{NodeId, Wall};
 
-use crate::{guard::GuardProgram, node_api::NodeApi};
+use crate::{node_api::NodeApi, process_guard::GuardProgram};
 
 /// Configuration of a host.
 #[derive(Clone, Debug)]

@@ -1,6 +1,6 @@
 //! Limit on the CPU time of a program, by a transient scope of systemd (`systemd.scope(5)`).
 //!
-//! The [guard](crate::guard) moves itself into the scope before it executes the program, so no child
+//! The [guard](crate::process_guard) moves itself into the scope before it executes the program, so no child
 //! of the program starts outside. `systemd-run` would not do: it closes the descriptor by which the
 //! guard is executed, and needs variables that the program must not inherit.
 

@@ -4,12 +4,12 @@ use covey_simulator::fuzz::{Parser, consume, must, seeds_of};
 use futures::FutureExt as _;
 
 use crate::{
+    machine_load::gpu,
     runtime::{
+        json_rpc,
         lines::Lines,
         mcp::{http::ResponseMessages, oauth::challenge_parameter},
-        message,
     },
-    sampler::gpu,
 };
 
 /// Parsers of this crate.
@@ -38,7 +38,7 @@ fn check_output(bytes: &[u8]) {
     // Reading from memory never waits.
     while let Some(Ok(Some(line))) = lines.next().now_or_never() {
         assert!(line.bytes.len() <= MAX_LINE_LEN);
-        consume(message::parse(&line));
+        consume(json_rpc::parse(&line));
     }
 }
 

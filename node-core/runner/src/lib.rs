@@ -34,7 +34,6 @@ mod event;
 mod exec;
 #[cfg(any(test, feature = "fuzz"))]
 pub mod fuzz;
-mod guard;
 pub mod http_client;
 mod identity;
 mod job;
@@ -42,17 +41,18 @@ mod leftovers;
 mod log;
 #[cfg(any(target_os = "macos", all(unix, test)))]
 mod login_shell;
+mod machine_load;
 #[cfg(target_os = "macos")]
 mod macos;
-mod mask;
 mod meter;
-mod methods;
+mod method_counters;
 mod node_api;
+mod process_guard;
 mod process_setup;
 mod requirement_check;
 mod runtime;
-mod sampler;
 mod sandbox;
+mod secret_mask;
 pub mod sharded;
 
 pub use agents::{AgentMeasure, Host, abandoned_folder, check_requirement, engine_folder};
@@ -63,15 +63,16 @@ pub use container_network::{ContainerNetwork, ContainerNetworks};
 pub use covey_blobs::{CopyProgress, PathKind, PathProbe};
 pub use event::HostEvent;
 pub use exec::ExecStreams;
-pub use guard::{GuardProgram, guard_main};
 pub use identity::{JobIdentity, ProgramIdentity};
 pub use job::{JobError, JobMeasure, JobProgram, JobSpool, JobStream, MissingProgram, OutputFrame};
 pub use leftovers::{Leftover, LeftoverOrigin, Leftovers};
 pub use log::AgentLogStore;
-pub use methods::MethodMeasure;
+pub use machine_load::{MachineMeasure, SampleError, Sampler};
+pub use method_counters::MethodMeasure;
 pub use node_api::{
     AgentIdentity, AgentSecrets, FetchError, HostQuestion, NodeApi, NodeApiError, NodeApiResult,
 };
+pub use process_guard::{GuardProgram, guard_main};
 pub use requirement_check::RequirementCheck;
 pub use runtime::container::image::{ImageError, ImageStore, LoginCheck, RegistryLogin};
 pub use runtime::container::mount_survey::{
@@ -82,5 +83,4 @@ pub use runtime::container::{
     writers::{WriterScope, other_writer},
 };
 pub use runtime::folders::{GrantNeed, PlaceGrant};
-pub use sampler::{MachineMeasure, SampleError, Sampler};
 pub use sandbox::can_confine;

@@ -22,7 +22,7 @@ use covey_types::{
 };
 use parking_lot::Mutex;
 
-use super::mask::SecretMask;
+use super::secret_mask::SecretMask;
 use files::LogFiles;
 pub(super) use instance::InstanceLog;
 use instance::LineRing;

@@ -9,11 +9,11 @@ use std::{
 };
 
 use bytes::Bytes;
-use covey_node_logic::monitor::{Histogram, bucket_of};
+use covey_node_logic::metrics::{Histogram, bucket_of};
 use covey_types::{DurationExt as _, agent::is_callers_mistake};
 use parking_lot::Mutex;
 
-use super::{call::LocalCallError, methods::MethodMeter};
+use super::{call::LocalCallError, method_counters::MethodMeter};
 
 /// Counters of one instance. Counting a call takes two or three atomic additions, and holds one
 /// lock for a few nanoseconds.

@@ -1,4 +1,4 @@
-//! Properties that the [guard](crate::guard) gives its process before it executes a program.
+//! Properties that the [guard](crate::process_guard) gives its process before it executes a program.
 
 #[cfg(unix)]
 use std::{ffi::OsString, io, iter::Peekable};

@@ -13,7 +13,7 @@
 //!
 //! 1. [`lifecycle`], [`process`], [`workload`], [`handoff`] and [`exec`] know no instance.
 //! 2. [`instance`] has the identity, the limits and the orders of one run, and knows no runtime.
-//! 3. [`mailbox`], [`programs`] and [`supervisor`] serve both programs and containers, and [`data`]
+//! 3. [`mailbox`], [`resources`] and [`supervisor`] serve both programs and containers, and [`data`]
 //!    snapshots and restores their [`folders`].
 //! 4. The runtimes.
 //! 5. [`agent`] joins an instance with its runtime, [`table`] lists these pairs, and [`launch`] runs
@@ -31,22 +31,22 @@ pub(crate) mod host_state;
 pub(crate) mod hosted_api;
 pub(crate) mod instance;
 pub(crate) mod job_meter;
+pub(crate) mod json_rpc;
 pub(crate) mod launch;
 pub(crate) mod lifecycle;
 pub(crate) mod lines;
 pub(crate) mod local_port;
 pub(crate) mod mailbox;
 pub(crate) mod mcp;
-pub(crate) mod memory;
-pub(crate) mod message;
 pub(crate) mod output;
 pub(crate) mod ports;
 pub(crate) mod preflight;
 pub(crate) mod process;
 pub(crate) mod program;
-pub(crate) mod programs;
+pub(crate) mod resources;
 pub(crate) mod stack_table;
-pub(crate) mod starting;
+pub(crate) mod start_timeout;
 pub(crate) mod supervisor;
 pub(crate) mod table;
+pub(crate) mod usage;
 pub(crate) mod workload;

@@ -1,4 +1,4 @@
-//! Sandbox of a confined program, which the [guard](crate::guard) enters before it executes the
+//! Sandbox of a confined program, which the [guard](crate::process_guard) enters before it executes the
 //! program.
 //!
 //! The node describes the sandbox in the environment of the guard. The variables of the program

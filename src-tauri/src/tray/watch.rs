@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use tauri::AppHandle;
 
 use crate::{
-    core::Core,
+    embedded_node::Core,
     notification::{self, DesktopNotification},
     preferences::{self, Subject},
     tray, window,

@@ -5,7 +5,7 @@ use std::{fs, path::PathBuf, thread};
 use tauri::{AppHandle, Manager as _};
 
 use crate::{
-    core::Core,
+    embedded_node::Core,
     tray_support,
     window::{
         self,

@@ -10,7 +10,7 @@ use tauri::{
     webview::NewWindowResponse,
 };
 
-use crate::{core::Core, preferences::WindowSize};
+use crate::{embedded_node::Core, preferences::WindowSize};
 
 const PANEL_LABEL: &str = "demo";
 /// Label of the window for a link in the demo, such as that to the guest book.

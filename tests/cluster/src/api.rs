@@ -1,14 +1,13 @@
 //! Requests and replies of the control interface: the only types of the product that tests use.
 
 pub use covey_cluster_logic::{
-    balancer::{JobView, StrategyKind, TaskPhase, TaskView},
+    call_limits::{BreakerPhase, RateView},
     coordination::CoordinationError,
-    economics::{
+    market::{
         auction::{AuctionBidsView, AuctionPhase, AuctionView, BidState},
         ledger::{PostingReason, Statement},
         reservation::{ReservationPhase, ReservationView},
     },
-    guard::{BreakerPhase, RateView},
     questions::{QuestionState, QuestionView},
     request_key::IdempotencyKey,
     schedules::RunState,
@@ -16,11 +15,11 @@ pub use covey_cluster_logic::{
         NoteKind, NoteView, SessionEnd, SessionError, SessionState, SessionView, TextResult,
     },
     settings::SettingsVersionView,
+    tasks::{JobView, StrategyKind, TaskPhase, TaskView},
     workflows::{WorkflowPhase, WorkflowView},
 };
 pub use covey_net::{SourceKind, SourceReport, SourceState};
 pub use covey_node::{
-    archive::{Archive, ArchiveRow, JoinPlan},
     control::{
         Accept, AcceptPrice, AcquireLease, AddAssistantKey, AddToCounter, AgentAvailability,
         AgentLogs, AnswerInSession, AnswerQuestion, AppendEvents, AskModels, AskPerson,
@@ -46,6 +45,7 @@ pub use covey_node::{
         WaitForSession, WaitForTasks, WhatIfLost, WrittenSnapshot, endpoint::Endpoint,
     },
     endpoints::http::StoredTree,
+    former_cluster::{Archive, ArchiveRow, JoinPlan},
     handle::Replayed,
     observe::{
         doctor::{CheckKind, CheckView, DoctorReport, Verdict},
@@ -55,17 +55,17 @@ pub use covey_node::{
         https::DeviceRole,
         mcp::{McpAccess, McpScope},
         models::ServerPriority,
-        wake::WakeError,
+        wake_on_lan::WakeError,
     },
 };
 pub use covey_node_logic::{
+    name_registry::{NameQuery, NameTerm},
     node::{
         AgentTraffic, AgentView, FailoverTargetView, ImageState, ImagesView, NodeState, NodeView,
         SpecVersionState, SpecVersionView, StatusView,
     },
     pairing::{NearbyView, OwnRequestPhase, PairingView},
     problems::ProblemView,
-    registry::{NameQuery, NameTerm},
 };
 pub use covey_raft::{AgentLeaseView, CoordinationView, GroupView, RaftRole};
 pub use covey_types::{

@@ -10,7 +10,7 @@ use covey_history_checker::{
 };
 use covey_node_logic::{
     Command, Node,
-    data::ReplacementProgress,
+    data_folders::ReplacementProgress,
     migration::HandOverReason,
     node::{NodeState, SpecVersionState},
     problems,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_cluster_logic::economics::{
+use covey_cluster_logic::market::{
     Party,
     auction::{self, AuctionOffer, AuctionQualification, AuctionTerms, commitment},
     ledger,

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
 
 use covey_cluster_logic::{
     cluster_state::{ApplyResponse, ApplyResult, ClusterState, ProposalEntry, ProposalId},
-    economics::{
+    market::{
         self, EconomicsCommand, Party,
         auction::{self, AuctionOffer, AuctionPhase, OfferTaken},
         ledger,
@@ -525,7 +525,7 @@ impl MarketWorld {
 /// Returns `true` if the request had an effect.
 fn had_effect(outcome: &ApplyResult) -> bool {
     match outcome {
-        Ok(ApplyResponse::Economics(economics::EconomicsResponse::Auction(
+        Ok(ApplyResponse::Economics(market::EconomicsResponse::Auction(
             auction::AuctionResponse::Offered(results),
         ))) => results.iter().any(|result: &Result<OfferTaken, _>| result.is_ok()),
         Ok(_) => true,

@@ -8,8 +8,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use covey_node_logic::{
-    Command, CommandError, CommandOutcome, outbox::Receipt, records::SharedKey,
-    registry::NameCommand,
+    Command, CommandError, CommandOutcome, name_registry::NameCommand, outbox::Receipt,
+    records::SharedKey,
 };
 use covey_types::{Name, Ticket, Wall, hlc::Stamp};
 

@@ -11,11 +11,11 @@ const NODE: &str = "node-core/node/src/";
 /// Modules of `covey-node`; each imports only earlier ones.
 const LAYERS: [&str; 17] = [
     "base",
-    "guard",
+    "call_limits",
     "rpc",
-    "content",
+    "blob_transfer",
     "settings",
-    "archive",
+    "former_cluster",
     "observe",
     "serve",
     "work",
@@ -288,7 +288,7 @@ mod tests {
             ("lib.rs", ""),
             ("backup.rs", "use crate::base::Base;\n"),
             ("serve/gateway.rs", "use super::models::Models;\n"),
-            ("serve/models/follow.rs", "use crate::serve::gateway::Gateway;\n"),
+            ("serve/models/refresh.rs", "use crate::serve::gateway::Gateway;\n"),
         ];
 
         assert_eq!(

@@ -12,8 +12,8 @@ use std::{
 use crate::{
     ContentError, FileProxy, OutsideFiles, OutsidePlace,
     disk::StatKind,
+    file_proxy::{Response, outside::PlaceOperation},
     open_entry::OpenEntry,
-    proxy::{Response, outside::PlaceOperation},
     walk::DiskEntry,
 };
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use covey_node::{
     control::{AgentAvailability, AvailabilityTotals, GetAvailability, Outage, OutageData},
-    observe::sentence::format_time,
+    observe::event_text::format_time,
 };
 use covey_types::{Name, Wall};
 

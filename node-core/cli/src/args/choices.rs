@@ -116,11 +116,11 @@ pub(crate) const OVERLAP_RULES: Choices = &[
 #[cfg(test)]
 mod tests {
     use covey_cluster_logic::{
-        balancer::TaskPhase,
         schedules::{AloneRule, MissedRule, OverlapRule},
         sessions::SessionPriority,
+        tasks::TaskPhase,
     };
-    use covey_node_logic::registry::NameState;
+    use covey_node_logic::name_registry::NameState;
     use covey_types::{
         agent::{
             Builtin, PartitionClass, PlacementStrategy, ProgramPolicy, RestartPolicy, RuntimeKind,

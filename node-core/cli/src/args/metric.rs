@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use covey_node::control::ExportFormat;
-use covey_node_logic::monitor::Metric;
+use covey_node_logic::metrics::Metric;
 use covey_types::Name;
 
 use super::choices::{METRIC_FORMATS, choice};

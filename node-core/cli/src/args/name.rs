@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use clap::{Args, Subcommand};
-use covey_node_logic::registry::NameState;
+use covey_node_logic::name_registry::NameState;
 use covey_types::{Name, agent::RuntimeKind, name_claim::NameBackend};
 
 use crate::{

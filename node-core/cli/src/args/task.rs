@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use covey_cluster_logic::{
-    balancer::{Queue, StrategyKind, TaskPhase},
     request_key::IdempotencyKey,
+    tasks::{Queue, StrategyKind, TaskPhase},
 };
 use covey_types::{Credits, Name, agent::TaskPriority};
 

@@ -1,6 +1,6 @@
 //! Implements `covey ledger`.
 
-use covey_cluster_logic::economics::ledger::{PostingView, csv};
+use covey_cluster_logic::market::ledger::{PostingView, csv};
 use covey_node::control::{
     AuditLedger, CaptureHold, ExportLedger, GetStatement, GetStatus, HoldCredits, IssueCredits,
     ListAccounts, ListAllowances, ListHolds, ReleaseHold, SetAllowance, TransferCredits,

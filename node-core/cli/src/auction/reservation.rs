@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use covey_cluster_logic::{
-    economics::{
+    market::{
         auction::AuctionView,
         reservation::{ReservationTarget, ReservationView},
     },
@@ -18,7 +18,7 @@ use crate::{
     CliError, CliResult,
     args::{ReservationVerb, ReserveArgs},
     client::Client,
-    find::member,
+    find_node::member,
     node,
     out::{Out, table},
     reserved::{span_text, target_name, time_text},

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use covey_cluster_logic::{
-    economics::{
+    market::{
         allowance::AllowanceView,
         auction::{
             AuctionBidsView, AuctionKindView, AuctionOutcome, AuctionUnit, AuctionView, BidRow,
@@ -147,7 +147,7 @@ fn outcome_text(outcome: &AuctionOutcome, names: &NodeNameTable) -> String {
         }
         None => "Not sold.".to_owned(),
     }];
-    let row = |payment: &covey_cluster_logic::economics::auction::AuctionPayment| {
+    let row = |payment: &covey_cluster_logic::market::auction::AuctionPayment| {
         let cause = match payment.reason {
             PaymentReason::Payment => "payment",
             PaymentReason::Refund => "refund",
@@ -185,7 +185,7 @@ fn bid_state_text(state: BidState) -> &'static str {
 
 pub(super) fn kinds(kinds: &[AuctionKindView]) -> String {
     let format_kind = |kind: &AuctionKindView| {
-        let row = |option: &covey_cluster_logic::economics::auction::AuctionOptionView| {
+        let row = |option: &covey_cluster_logic::market::auction::AuctionOptionView| {
             let unit = match option.unit {
                 AuctionUnit::Credits => "credits",
                 AuctionUnit::Ms => "ms",
@@ -251,7 +251,7 @@ fn auction_or_task(auction: Option<u64>, task: Option<u64>) -> Option<String> {
 }
 
 pub(super) fn statement(statement: &Statement, names: &NodeNameTable) -> String {
-    let row = |line: &covey_cluster_logic::economics::ledger::StatementLine| {
+    let row = |line: &covey_cluster_logic::market::ledger::StatementLine| {
         let reference = auction_or_task(line.auction, line.task);
         let reference = reference.map(|reference| format!(", {reference}"));
         vec![

@@ -13,7 +13,7 @@ use crate::{
     CliError, CliResult,
     args::VariableVerb,
     client::{Client, RESPONSE_TIMEOUT},
-    find, node,
+    find_node, node,
     out::{Out, table},
     text::{self, NodeNameTable},
 };
@@ -25,9 +25,9 @@ pub(super) async fn run(client: &Client, out: &Out, verb: VariableVerb) -> CliRe
     match verb {
         VariableVerb::Register { variable, value, scope, strategy, rule, writers } => {
             let nodes = client.request(&ListNodes {}).await?;
-            let node_names = find::named(&nodes);
+            let node_names = find_node::named(&nodes);
             let writers: CliResult<_> =
-                writers.iter().map(|text| find::node(text, &node_names)).collect();
+                writers.iter().map(|text| find_node::node(text, &node_names)).collect();
             let rule = rule.unwrap_or(ValueRule::Text);
             let writers = writers?;
             let request =

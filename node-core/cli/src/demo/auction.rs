@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use covey_cluster_logic::economics::{
+use covey_cluster_logic::market::{
     auction::{AuctionPhase, AuctionView},
     reservation::{ReservationPhase, ReservationTarget},
 };

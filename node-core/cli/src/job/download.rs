@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, io};
 
-use covey_cluster_logic::balancer::JobView;
+use covey_cluster_logic::tasks::JobView;
 use covey_node::work::maps::{Downloads, FetchPattern};
 use tokio::task::spawn_blocking;
 

@@ -3,7 +3,7 @@
 use covey_node::control::{
     CleanNamespace, JoinGroup, LeaveGroup, ListGroups, ListMembers, ListNamespaces, SetNamespace,
 };
-use covey_node_logic::registry::NamespaceView;
+use covey_node_logic::name_registry::NamespaceView;
 
 use super::{fields, metadata, watch::member_name};
 use crate::{

@@ -1,7 +1,7 @@
 //! Implements `covey name watch`.
 
 use covey_node::control::Topic;
-use covey_node_logic::registry::{ChangeKind, ChangeView, ClaimView, MemberView};
+use covey_node_logic::name_registry::{ChangeKind, ChangeView, ClaimView, MemberView};
 use covey_types::name_claim::Precedence;
 
 use super::fields;

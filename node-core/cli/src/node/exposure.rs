@@ -7,14 +7,14 @@ use covey_types::NodeId;
 use crate::{
     CliResult,
     client::{self, Client},
-    find,
+    find_node,
     out::Out,
     text::NodeNameTable,
 };
 
 /// Prints what the present or former member that `text` names has held.
 pub(super) async fn show(client: &Client, out: &Out, text: &str) -> CliResult<()> {
-    print_report(client, out, find::member(client, text).await?).await
+    print_report(client, out, find_node::member(client, text).await?).await
 }
 
 /// Removes the lost member that `text` names, and prints what it has held.
@@ -24,7 +24,7 @@ pub(super) async fn remove_lost(
     text: &str,
     force: bool,
 ) -> CliResult<()> {
-    let node = find::member(client, text).await?;
+    let node = find_node::member(client, text).await?;
     client.request_within(&RevokeMember { node, force, lost: true }, client::MAX_TIMEOUT).await?;
     out.note(&format!("removed {text}, and revoked all invites and join keys"));
     out.note(&format!("to see this report again: covey node exposure {node}"));

@@ -6,7 +6,7 @@ use covey_types::Name;
 use crate::{
     CliError, CliResult,
     client::{self, Client},
-    find,
+    find_node,
     out::Out,
 };
 
@@ -15,7 +15,7 @@ const VOLUME_WARNING: &str = "leftover files, and volumes and mounted folders of
 
 /// Retires the member that `text` names; with `plan`, only prints what depends on the member.
 pub(super) async fn run(client: &Client, out: &Out, text: &str, plan: bool) -> CliResult<()> {
-    let node = find::member(client, text).await?;
+    let node = find_node::member(client, text).await?;
     out.note(VOLUME_WARNING);
     if plan {
         let view = client.request_within(&GetRetirement { node }, client::MAX_TIMEOUT).await?;

@@ -16,14 +16,14 @@ use crate::{
     CliResult,
     args::RebalanceVerb,
     client::Client,
-    find, node,
+    find_node, node,
     out::{Out, table},
     text::{self, NodeNameTable},
 };
 
 /// Cordons a node, or ends its cordon or drain.
 pub(super) async fn cordon(client: &Client, out: &Out, text: &str, on: bool) -> CliResult<()> {
-    let node = find::member(client, text).await?;
+    let node = find_node::member(client, text).await?;
     let text = if on {
         format!("cordoned {text}: it accepts no new agents")
     } else {

@@ -4,7 +4,8 @@ use covey_node::control::{AcceptSuccessor, GetStatus, GetSuccession};
 use covey_node_logic::node::SuccessionView;
 
 use crate::{
-    CliError, CliResult, args::NodeSelector, client::Client, find, out::Out, text::NodeNameTable,
+    CliError, CliResult, args::NodeSelector, client::Client, find_node, out::Out,
+    text::NodeNameTable,
 };
 
 /// Accepts the member that `node` names, or prints the state without one.
@@ -31,7 +32,7 @@ async fn show(client: &Client, out: &Out) -> CliResult<()> {
 
 /// Accepts the member that `text` names as the successor of the admins.
 async fn accept(client: &Client, out: &Out, text: &str) -> CliResult<()> {
-    let node = find::member(client, text).await?;
+    let node = find_node::member(client, text).await?;
     let next = if client.request(&GetStatus {}).await?.node == node {
         "run this command on every other member too, then remove the lost admins"
     } else {

@@ -6,7 +6,7 @@ use covey_types::{certificate::Role, ids::NodeId};
 
 use super::{Proposal, ProposalEntry};
 use crate::{
-    balancer::TaskCommand, questions::QuestionCommand, schedules::ScheduleCommand,
+    questions::QuestionCommand, schedules::ScheduleCommand, tasks::TaskCommand,
     workflows::WorkflowCommand,
 };
 

@@ -8,14 +8,12 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    balancer,
+    call_limits::{QuotaError, QuotaRequest, RateReset, TokenGrant},
     cluster_state::{KeyError, ProposalId},
     coordination::{CoordinationCommand, CoordinationError, CoordinationResponse},
-    economics,
-    guard::{QuotaError, QuotaRequest, RateReset, TokenGrant},
-    name_leases, questions,
+    market, name_leases, questions,
     request_key::RequestKey,
-    schedules, sessions, settings, workflows,
+    schedules, sessions, settings, tasks, workflows,
 };
 
 /// Proposal as stored in the log. The log encodes the positions of the variants of commands and
@@ -52,11 +50,11 @@ pub enum Proposal {
     /// Reset of a rate limit.
     ResetRate(RateReset),
     /// Accounts and auctions.
-    Economics(economics::EconomicsCommand),
+    Economics(market::EconomicsCommand),
     /// Sessions.
     Sessions(sessions::SessionCommand),
     /// Tasks.
-    Tasks(balancer::TaskCommand),
+    Tasks(tasks::TaskCommand),
     /// Schedules.
     Schedules(schedules::ScheduleCommand),
     /// Questions to people.
@@ -111,11 +109,11 @@ pub enum ApplyResponse {
     /// Revision of the reset of a rate limit.
     RateReset(u64),
     /// Response of the ledger or an auction.
-    Economics(economics::EconomicsResponse),
+    Economics(market::EconomicsResponse),
     /// Response of the sessions.
     Sessions(sessions::SessionResponse),
     /// Response of the tasks.
-    Tasks(balancer::TaskResponse),
+    Tasks(tasks::TaskResponse),
     /// Response of the schedules.
     Schedules(schedules::ScheduleResponse),
     /// Response of the questions to people.
@@ -141,7 +139,7 @@ pub enum ApplyError {
     Names(#[from] name_leases::NameLeaseError),
     /// Error of the ledger or an auction.
     #[error(transparent)]
-    Economics(#[from] economics::EconomicsError),
+    Economics(#[from] market::EconomicsError),
     /// Error of the sessions.
     #[error(transparent)]
     Sessions(#[from] sessions::SessionError),
@@ -150,7 +148,7 @@ pub enum ApplyError {
     Tasks(
         #[from]
         #[serde(with = "covey_types::wire::tagged")]
-        balancer::TaskError,
+        tasks::TaskError,
     ),
     /// Error of an idempotency key.
     #[error(transparent)]
@@ -225,9 +223,9 @@ from_commands! {
     ResetRate(RateReset),
     Settings(settings::SettingsCommand),
     Names(name_leases::NameLeaseCommand),
-    Economics(economics::EconomicsCommand),
+    Economics(market::EconomicsCommand),
     Sessions(sessions::SessionCommand),
-    Tasks(balancer::TaskCommand),
+    Tasks(tasks::TaskCommand),
     Schedules(schedules::ScheduleCommand),
     Questions(questions::QuestionCommand),
     Workflows(workflows::WorkflowCommand),

@@ -8,8 +8,8 @@ use ed25519_dalek::{Signature, Signer as _, SigningKey, VerifyingKey};
 
 use super::{Proposal, ProposalId};
 use crate::{
-    balancer::{JobSignature, JobTerms, NewTask, Task, TaskCommand},
     schedules::ScheduleCommand,
+    tasks::{JobSignature, JobTerms, NewTask, Task, TaskCommand},
     workflows::{WorkflowCommand, is_filled_from},
 };
 

@@ -13,13 +13,12 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    balancer,
     cluster_state::{ApplyResponse, Proposal},
     coordination::{CoordinationCommand, CoordinationResponse},
-    economics::Party,
+    market::Party,
     questions::QuestionResponse,
     request_key::{IdempotencyKey, RequestKey},
-    sessions,
+    sessions, tasks,
 };
 
 /// Error of an idempotency key; nothing changed.
@@ -84,7 +83,7 @@ impl RequestKey {
                 }
                 (!by_agent).then_some(node)
             }
-            Proposal::Tasks(balancer::TaskCommand::Submit(tasks)) => {
+            Proposal::Tasks(tasks::TaskCommand::Submit(tasks)) => {
                 let mut by_owner = false;
                 for pay in tasks.iter_mut().filter_map(|task| task.pay.as_mut()) {
                     match &mut pay.by {

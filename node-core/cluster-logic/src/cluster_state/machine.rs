@@ -4,19 +4,19 @@ use covey_types::lease::LockKey;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    balancer::{ApplyContext, Tasks},
+    call_limits::Quotas,
     cluster_state::{
         ApplyResponse, ApplyResult, ChangeLog, Proposal, ProposalEntry, keys::KeyedResponses,
         proposals::AppliedProposals,
     },
     coordination::{Coordination, CoordinationCommand, CoordinationResponse, PreviousState},
-    economics::{Economics, ProposalOrigin},
-    guard::Quotas,
+    market::{Economics, ProposalOrigin},
     name_leases::NameLeases,
     questions::{QuestionCommand, Questions},
     schedules::Schedules,
     sessions::{self, Sessions},
     settings::{ChangeOrigin, Settings},
+    tasks::{ApplyContext, Tasks},
     workflows::Workflows,
 };
 

@@ -21,8 +21,8 @@ use serde::{Deserialize, Serialize};
 
 use super::{ApplyResult, ClusterState, Proposal, ProposalEntry};
 use crate::{
-    balancer::{OverlayTasks, Task, TaskAssignment, TaskCommand, TaskEnd, TaskState, Tasks},
     schedules::{AloneRule, Schedule, ScheduleCommand, Schedules},
+    tasks::{OverlayTasks, Task, TaskAssignment, TaskCommand, TaskEnd, TaskState, Tasks},
     workflows::Workflows,
 };
 

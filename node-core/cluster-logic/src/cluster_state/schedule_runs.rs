@@ -1,9 +1,9 @@
 //! Runs of schedules. One log entry both submits the task of a run and records the run.
 
 use crate::{
-    balancer::ApplyContext,
     cluster_state::{ApplyResponse, ApplyResult, ClusterState},
     schedules::ScheduleCommand,
+    tasks::ApplyContext,
 };
 
 impl ClusterState {

@@ -5,9 +5,9 @@ use covey_types::{account::Account, credits::Credits};
 
 use super::keys::KeyedResponses;
 use crate::{
-    balancer::{ApplyContext, Pay, TaskBill, TaskCommand, TaskResponse},
     cluster_state::{ApplyResponse, ApplyResult, ClusterState},
-    economics::{self, Party, ProposalOrigin, ledger::LedgerAudit},
+    market::{self, Party, ProposalOrigin, ledger::LedgerAudit},
+    tasks::{ApplyContext, Pay, TaskBill, TaskCommand, TaskResponse},
 };
 
 impl ClusterState {
@@ -57,7 +57,7 @@ impl ClusterState {
         let claims: Vec<(Party, Credits)> =
             self.tasks.claims(&command)?.into_iter().map(|pay| (payer(&pay), pay.max)).collect();
         let ledger = self.economics.ledger_mut();
-        ledger.check_holds(origin, &claims).map_err(economics::EconomicsError::from)?;
+        ledger.check_holds(origin, &claims).map_err(market::EconomicsError::from)?;
         let context = ApplyContext { clock: origin.clock, by: origin.by, at: origin.at };
         let mut bills = Vec::new();
         let ending_tasks = command.ending_tasks();

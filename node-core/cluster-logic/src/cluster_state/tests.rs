@@ -21,10 +21,10 @@ use super::{
     ProposalId, StatePart, keys::KeyedResponses,
 };
 use crate::{
-    balancer::TaskCommand,
     coordination::{CoordinationCommand, CoordinationError, CoordinationResponse},
-    economics::{Party, ledger},
+    market::{Party, ledger},
     request_key::{IdempotencyKey, RequestKey},
+    tasks::TaskCommand,
 };
 
 #[test]

@@ -7,11 +7,11 @@ use covey_types::ids::{Name, NodeId};
 
 use super::{ClusterState, Proposal};
 use crate::{
-    balancer::{self, Task},
-    economics::{self, Party},
+    market::{self, Party},
     questions,
     schedules::Schedules,
     sessions::{self, Session},
+    tasks::{self, Task},
 };
 
 /// Assertion about an agent, verified against the specification of the agent.
@@ -46,12 +46,12 @@ impl Proposal {
                 };
                 command.parties_mut().into_iter().filter_map(agent).collect()
             }
-            Self::Tasks(balancer::TaskCommand::Submit(tasks)) => {
+            Self::Tasks(tasks::TaskCommand::Submit(tasks)) => {
                 let payers = tasks.iter().filter_map(|task| task.pay.as_ref()?.by.as_ref());
                 payers.map(|(agent, _)| (agent.clone(), actor)).collect()
             }
-            Self::Tasks(balancer::TaskCommand::Assign { choices, .. }) => {
-                let payee = |choice: &balancer::TaskAssignment| {
+            Self::Tasks(tasks::TaskCommand::Assign { choices, .. }) => {
+                let payee = |choice: &tasks::TaskAssignment| {
                     choice.price.map(|price| (choice.agent.clone(), price.to))
                 };
                 choices.iter().filter_map(payee).collect()
@@ -77,13 +77,13 @@ impl Proposal {
     pub fn assertion(&self) -> Option<Assertion> {
         let Self::Economics(command) = self else { return None };
         match command {
-            economics::EconomicsCommand::Close { agent, owner } => {
+            market::EconomicsCommand::Close { agent, owner } => {
                 Some(Assertion::Owned { agent: agent.clone(), owner: *owner })
             }
-            economics::EconomicsCommand::Ledger(_)
-            | economics::EconomicsCommand::Auction(_)
-            | economics::EconomicsCommand::Reservation(_)
-            | economics::EconomicsCommand::Allowance(_) => None,
+            market::EconomicsCommand::Ledger(_)
+            | market::EconomicsCommand::Auction(_)
+            | market::EconomicsCommand::Reservation(_)
+            | market::EconomicsCommand::Allowance(_) => None,
         }
     }
 
@@ -102,17 +102,17 @@ impl Proposal {
             Self::Sessions(sessions::SessionCommand::RecordResponses { session, .. }) => {
                 [Session::steward_key(*session)].into()
             }
-            Self::Tasks(balancer::TaskCommand::Assign { choices, .. }) => {
+            Self::Tasks(tasks::TaskCommand::Assign { choices, .. }) => {
                 queue_keys(&mut choices.iter().map(|choice| choice.task))
             }
-            Self::Tasks(balancer::TaskCommand::Settle(settlements)) => {
+            Self::Tasks(tasks::TaskCommand::Settle(settlements)) => {
                 let node = Name::from_node_id(actor);
                 let is_own_job =
                     |task: &Task| task.spec.queue.is_job() && task.is_assigned_to(&node);
                 let task_ids = settlements.iter().map(|end| end.task);
                 queue_keys(&mut task_ids.filter(|id| !open_task(*id).is_some_and(is_own_job)))
             }
-            Self::Economics(economics::EconomicsCommand::Reservation(command)) => {
+            Self::Economics(market::EconomicsCommand::Reservation(command)) => {
                 command.steward_key().into_iter().collect()
             }
             Self::Schedules(command) if command.is_planned() => {

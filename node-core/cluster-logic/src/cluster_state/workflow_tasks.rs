@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use covey_types::{ContentId, ids::NodeId};
 
 use crate::{
-    balancer::ApplyContext,
     cluster_state::{ApplyResponse, ApplyResult, ClusterState},
+    tasks::ApplyContext,
     workflows::WorkflowCommand,
 };
 

@@ -9,7 +9,7 @@ use super::{
     AnswerForm, PersonQuestion, QuestionCommand, QuestionEnd, QuestionError, QuestionPlan,
     QuestionResponse,
 };
-use crate::balancer::ApplyContext;
+use crate::tasks::ApplyContext;
 
 /// Questions to people: all open ones, and the latest ended ones.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -13,7 +13,7 @@ use super::{
     OverlapRule, RunState, Schedule, ScheduleCommand, ScheduleError, SchedulePlan,
     ScheduleResponse, ScheduledRun,
 };
-use crate::balancer::{ApplyContext, Task, Tasks};
+use crate::tasks::{ApplyContext, Task, Tasks};
 
 /// Schedules of the cluster, with their latest runs.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,7 +10,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::balancer::{AloneRule, ApplyContext, NewTask, Task, TaskError, Tasks};
+use crate::tasks::{AloneRule, ApplyContext, NewTask, Task, TaskError, Tasks};
 
 /// Times and task of a schedule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -14,11 +14,11 @@ use super::{
     SchedulePlan, ScheduledRun,
 };
 use crate::{
-    balancer::{
+    cluster_state::{ApplyError, ApplyResult, ClusterState, Proposal, ProposalEntry},
+    tasks::{
         AttemptEnd, Dispatcher, JobClass, LoadLimits, NewTask, Settlement, Task, TaskAssignment,
         TaskCandidate, TaskCommand, TaskValue,
     },
-    cluster_state::{ApplyError, ApplyResult, ClusterState, Proposal, ProposalEntry},
 };
 
 const OWNER: NodeId = NodeId([1; 32]);

@@ -18,10 +18,10 @@ use super::{
     SessionRequest,
 };
 use crate::{
-    balancer::ApplyContext,
     questions::{
         AnswerForm, QuestionCommand, QuestionEnd, QuestionPlan, QuestionResponse, Questions,
     },
+    tasks::ApplyContext,
 };
 
 /// Open questions of running sessions, by the id of the question.

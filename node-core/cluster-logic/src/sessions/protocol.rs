@@ -6,8 +6,8 @@
 
 mod allocation;
 mod contract_net;
+mod judges;
 mod majority;
-mod panel;
 mod review;
 mod text;
 mod vote;
@@ -242,7 +242,7 @@ protocols! {
     ContractNet(contract_net::ContractNet),
     Allocation(allocation::Allocation),
     Review(review::Review),
-    Panel(panel::Panel),
+    Panel(judges::Panel),
     Majority(majority::Majority),
 }
 

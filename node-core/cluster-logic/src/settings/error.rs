@@ -61,7 +61,7 @@ pub enum SettingProblem {
     #[error("expected error, warn, info, debug or trace")]
     NotLogLevel,
     /// Not a list of rate limits.
-    #[error("{}", crate::guard::RuleSyntaxError)]
+    #[error("{}", crate::call_limits::RuleSyntaxError)]
     NotRates,
     /// Not a list of names.
     #[error("{}", super::NamePatternError)]

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::{
-    guard::RateRules,
+    call_limits::RateRules,
     settings::{
         AlertTargets, MailServer, MetricRules, ModelAliases, Names, Origins, ServerAddress,
         SettingProblem, Subnets, parse_span, write_span,

@@ -5,7 +5,7 @@ use std::time::Duration;
 use covey_types::{ids::Name, node_summary::NodeSummary};
 
 use crate::{
-    guard::RateRules,
+    call_limits::RateRules,
     settings::{
         AlertTargets, Level, MailServer, MetricRules, ModelAliases, Names, Origins, ServerAddress,
         SettingKind, SettingValue, Subnets,

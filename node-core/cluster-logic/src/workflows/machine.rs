@@ -6,7 +6,7 @@ use covey_types::{event::EventKind, ids::Name};
 use serde::{Deserialize, Serialize};
 
 use super::{Workflow, WorkflowCommand, WorkflowError, WorkflowPhase, progress::TaskWriter};
-use crate::balancer::{ApplyContext, Task, Tasks};
+use crate::tasks::{ApplyContext, Task, Tasks};
 
 /// Running workflows, and the latest ended ones.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

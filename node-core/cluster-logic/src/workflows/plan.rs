@@ -12,7 +12,7 @@ use super::{
     StepRun, WorkflowError,
     reference::{ITEM, find, find_in_payload, is_name_char, split},
 };
-use crate::balancer::{JobTerms, NewTask, Tasks};
+use crate::tasks::{JobTerms, NewTask, Tasks};
 
 /// Steps of a workflow, by name.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

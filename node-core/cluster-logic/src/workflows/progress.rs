@@ -11,7 +11,7 @@ use super::{
     PartPhase, ReferencedValues, StepCondition, StepPart, StepRun, StepState, Workflow,
     WorkflowPhase, WorkflowPlan,
 };
-use crate::balancer::{
+use crate::tasks::{
     ApplyContext, NewTask, Task, TaskCommand, TaskEnd, TaskError, TaskFailure, TaskState,
     TaskValue, Tasks,
 };

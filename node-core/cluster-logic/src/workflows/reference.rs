@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, convert::Infallible};
 use covey_types::job::JobSpec;
 
 use super::value::ExactValue;
-use crate::balancer::{JobTerms, TaskPayload};
+use crate::tasks::{JobTerms, TaskPayload};
 
 /// Name of the current element in a step that runs for each element of a list.
 pub const ITEM: &str = "item";

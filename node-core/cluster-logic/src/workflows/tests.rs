@@ -16,8 +16,8 @@ use super::{
     Workflows,
 };
 use crate::{
-    balancer::{AttemptEnd, NewTask, Settlement, TaskAssignment, TaskCommand, TaskValue, Tasks},
     cluster_state::{ApplyError, ApplyResult, ClusterState, Proposal, ProposalEntry},
+    tasks::{AttemptEnd, NewTask, Settlement, TaskAssignment, TaskCommand, TaskValue, Tasks},
 };
 
 const OWNER: NodeId = NodeId([1; 32]);

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{PartPhase, StepRun, StepState, Workflow, WorkflowPhase};
-use crate::balancer::{Task, Tasks};
+use crate::tasks::{Task, Tasks};
 
 /// Workflow without its steps.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]

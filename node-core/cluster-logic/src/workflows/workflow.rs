@@ -20,7 +20,7 @@ use super::{
     reference::{ITEM, fill, fill_payload, split},
     value::ExactValue,
 };
-use crate::balancer::{ApplyContext, NewTask, TaskPayload, Tasks};
+use crate::tasks::{ApplyContext, NewTask, TaskPayload, Tasks};
 
 /// Running or ended workflow, with the progress of its steps.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -10,10 +10,10 @@ use covey_types::agent::{
 use serde_json::Value;
 
 use super::{
-    keys,
     merge::normalize,
     options,
     service::ServiceReader,
+    unsupported_keys,
     values::{is_true, named_texts, non_empty_text, parse_value, texts},
 };
 use crate::yaml::Yaml;
@@ -141,7 +141,7 @@ impl ServiceReader<'_> {
                 "driver_opts" => network.driver_opts = named_texts(key, value),
                 "labels" => network.labels = named_texts(key, value),
                 "ipam" => network.subnets = subnets(value)?,
-                _ => return Err(keys::refusal(key)),
+                _ => return Err(unsupported_keys::refusal(key)),
             }
         }
 
@@ -190,7 +190,7 @@ fn endpoint(settings: &Yaml) -> Result<NetworkEndpoint, String> {
             "driver_opts" => endpoint.driver_opts = named_texts(key, value),
             "priority" => endpoint.priority = parse_value(value)?,
             "gw_priority" => endpoint.gw_priority = parse_value(value)?,
-            _ => return Err(keys::refusal(key)),
+            _ => return Err(unsupported_keys::refusal(key)),
         }
     }
     Ok(endpoint)
@@ -206,7 +206,7 @@ fn subnets(ipam: &Yaml) -> Result<Vec<NetworkSubnet>, String> {
                 let config = serde_json::from_value(value.to_json());
                 subnets = config.map_err(|error| format!("ipam: {error}"))?;
             }
-            _ => return Err(keys::refusal(&format!("ipam.{key}"))),
+            _ => return Err(unsupported_keys::refusal(&format!("ipam.{key}"))),
         }
     }
     Ok(subnets)

@@ -4,9 +4,9 @@ use covey_types::agent::{Mount, ProjectService};
 use serde_json::{Map, Value, json};
 
 use super::{
-    keys,
     ports::parse_range,
     service::ServiceReader,
+    unsupported_keys,
     values::{bytes, is_true, named_texts, nanoseconds, parse_value, text, texts},
 };
 use crate::{files::FileRole, yaml::Yaml};
@@ -60,7 +60,7 @@ pub(super) fn read(service: &mut ProjectService, key: &str, value: &Yaml) -> Res
     if key == "blkio_config" {
         for (part, value) in value.pairs() {
             if !read(service, &format!("{key}.{part}"), value)? {
-                return Err(keys::refusal(part));
+                return Err(unsupported_keys::refusal(part));
             }
         }
         return Ok(true);

@@ -7,7 +7,7 @@ use covey_types::agent::{
     ServiceNetwork,
 };
 
-use super::{keys, service::ServiceReader, values::text};
+use super::{service::ServiceReader, unsupported_keys, values::text};
 use crate::{
     extension::{Extension, overlay},
     yaml::Yaml,
@@ -127,7 +127,7 @@ fn binding(entry: &Yaml) -> Result<PortBinding, String> {
 
     let mut stated_keys = entry.pairs().iter().map(|(key, _)| key.as_str());
     if let Some(key) = stated_keys.find(|key| !KEYS.contains(key) && !key.starts_with("x-")) {
-        return Err(keys::refusal(key));
+        return Err(unsupported_keys::refusal(key));
     }
     let [address, published, targets, protocol] = match entry.text_of("target") {
         Some(target) => {

@@ -3,8 +3,9 @@
 use covey_types::agent::{ProjectService, ServiceGpus, ServiceUlimit};
 
 use super::{
-    keys, options,
+    options,
     service::ServiceReader,
+    unsupported_keys,
     values::{cpu_millis, is_true, mebibytes, named_texts, parse_value, text, texts},
 };
 use crate::yaml::Yaml;
@@ -97,7 +98,7 @@ impl ServiceReader<'_> {
                         let key = format!("deploy.resources.{part}.{key}");
                         self.note_unsupported(name, &key, "it is for Docker Swarm");
                     }
-                    _ => return Err(keys::refusal(&format!("resources.{part}.{key}"))),
+                    _ => return Err(unsupported_keys::refusal(&format!("resources.{part}.{key}"))),
                 }
             }
         }

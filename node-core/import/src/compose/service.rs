@@ -11,7 +11,7 @@ use covey_types::{
 };
 
 use super::{
-    health, keys, network,
+    health, network, unsupported_keys,
     values::{is_true, milliseconds, named_texts, non_empty_text, quoted, text, texts, words},
 };
 use crate::{
@@ -76,10 +76,10 @@ impl ServiceReader<'_> {
             let is_supported = self.read_key(name, &mut service, key, entry);
             if is_supported.map_err(|error| format!("{key}: {error}"))? {
                 self.parts.taken_over.insert(key.clone());
-            } else if let Some(reason) = keys::omission(key) {
+            } else if let Some(reason) = unsupported_keys::omission(key) {
                 self.note_unsupported(name, key, reason);
             } else if !key.starts_with("x-") || key == "x-covey" {
-                return Err(keys::refusal(key));
+                return Err(unsupported_keys::refusal(key));
             }
         }
         self.network(name, &mut service, value)?;

@@ -17,9 +17,10 @@ use libp2p_kad as kad;
 use super::gossip;
 use crate::{
     config::SourceScope,
+    connection_limits::SourceLimits,
     lanes,
     limits::{FABRIC_PER_PEER, MAX_STREAMS, PENDING_CONNECTIONS},
-    sources, transport,
+    transport,
 };
 
 /// Timeout of a lookup in the routing table, which takes a round trip or two.
@@ -33,7 +34,7 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 pub(crate) struct FabricBehaviour {
     pub(super) allowed: allow_block_list::Behaviour<AllowedPeers>,
     limits: connection_limits::Behaviour,
-    sources: sources::SourceLimits,
+    sources: SourceLimits,
     pub(super) lanes: lanes::LanesBehaviour,
     pub(super) gossip: gossipsub::Behaviour,
     pub(super) routing: kad::Behaviour<kad::store::MemoryStore>,
@@ -62,7 +63,7 @@ fn behaviour(key: &Keypair) -> Result<FabricBehaviour, SetupError> {
         limits: connection_limits::Behaviour::new(limits),
         // Established connections per address are not limited, because any number of members may
         // run on one machine.
-        sources: sources::SourceLimits::new(SourceScope::Any, usize::MAX),
+        sources: SourceLimits::new(SourceScope::Any, usize::MAX),
         lanes: lanes::LanesBehaviour::default(),
         gossip: gossip::behaviour(key)?,
         routing: routing(peer),

@@ -11,7 +11,7 @@ use libp2p_gossipsub::{
     MessageId, PublishError, ValidationMode,
 };
 
-use crate::{limits::MAX_PUBLICATION, translate::node_of};
+use crate::{limits::MAX_PUBLICATION, peer_id::node_of};
 
 /// Bytes for the signature and the names around a publication.
 const ENVELOPE_BYTES: usize = 1024;

@@ -10,7 +10,7 @@ use libp2p_kad::{
 };
 use tokio::sync::mpsc;
 
-use crate::translate::node_of;
+use crate::peer_id::node_of;
 
 type Routing = kad::Behaviour<MemoryStore>;
 

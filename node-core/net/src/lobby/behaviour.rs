@@ -15,19 +15,20 @@ use super::{
 };
 use crate::{
     config::SourceScope,
+    connection_limits::SourceLimits,
     error::{NetError, Network},
     limits::{
         LOBBY_CONNECTIONS, LOBBY_IDLE_TIMEOUT, LOBBY_PER_ADDRESS, LOBBY_PER_PEER, LOBBY_REQUESTS,
         LOBBY_STREAMS, LOBBY_TIMEOUT, PENDING_CONNECTIONS,
     },
-    sources, transport,
+    transport,
 };
 
 /// Protocols of the lobby; the connection limits come first.
 #[derive(NetworkBehaviour)]
 pub(crate) struct LobbyBehaviour {
     limits: connection_limits::Behaviour,
-    sources: sources::SourceLimits,
+    sources: SourceLimits,
     pub(super) requests: request_response::Behaviour<LobbyCodec>,
     pub(crate) checks: request_response::Behaviour<LobbyCodec>,
 }
@@ -53,7 +54,7 @@ fn behaviour(scope: SourceScope) -> LobbyBehaviour {
         .with_max_concurrent_streams(LOBBY_REQUESTS);
     LobbyBehaviour {
         limits: connection_limits::Behaviour::new(limits),
-        sources: sources::SourceLimits::new(scope, LOBBY_PER_ADDRESS),
+        sources: SourceLimits::new(scope, LOBBY_PER_ADDRESS),
         checks: request_response::Behaviour::new(
             [(checks::PROTOCOL, ProtocolSupport::Full)],
             requests.clone(),

@@ -25,10 +25,10 @@ use tokio::{
 use super::Lobby;
 use crate::{
     address,
+    diagnostics::{CheckFailure, PeerAnswer, PeerCheck, ProbeResult},
     instance::ProcessInstance,
     interfaces::is_link_local,
-    report::{CheckFailure, PeerAnswer, PeerCheck, ProbeResult},
-    translate::{node_of, peer_of},
+    peer_id::{node_of, peer_of},
 };
 
 /// Protocol of the checks.

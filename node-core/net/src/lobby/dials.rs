@@ -24,13 +24,13 @@ use super::{
 };
 use crate::{
     address::{self, TypedAddress},
-    beacon::DuplicateSighting,
-    book::AddressOrigin,
+    address_book::AddressOrigin,
     error::DialAddressError,
     fabric::failure_of,
     limits::{MAX_DIAL_ADDRESSES, MAX_DIALS},
+    multicast::DuplicateSighting,
+    peer_id::peer_of,
     same_machine,
-    translate::peer_of,
 };
 
 /// Identifies a dial attempt.

@@ -20,11 +20,11 @@ use super::{
 use crate::{
     address::TypedAddress,
     config::NetConfig,
+    diagnostics::SourceKind,
     dns::DnsName,
     error::DialAddressError,
     limits::{FOUND_INTERVAL, MAX_KNOWN_NODES},
-    report::SourceKind,
-    translate::node_of,
+    peer_id::node_of,
 };
 
 /// Time for which a node with an unsupported version is remembered.

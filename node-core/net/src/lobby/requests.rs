@@ -22,9 +22,9 @@ use libp2p::{
 use super::{Lobby, dials::DialId};
 use crate::{
     address,
-    bucket::RequestRates,
     limits::{MAX_LOBBY_MESSAGE, MAX_OUTSTANDING_REQUESTS, MAX_UNANSWERED_REQUESTS},
-    translate::{node_of, peer_of},
+    peer_id::{node_of, peer_of},
+    rate_limit::RequestRates,
 };
 
 /// Lobby requests in progress, in both directions.

@@ -9,8 +9,8 @@ use super::{
     targets::{SearchPlace, Target},
 };
 use crate::{
+    diagnostics::{SourceKind, SourceReport, SourceState},
     error::DialAddressError,
-    report::{SourceKind, SourceReport, SourceState},
 };
 
 impl Lobby {

@@ -23,7 +23,7 @@ use libp2p_kad as kad;
 use tokio::net::TcpStream;
 
 use super::support::{WAIT_TIMEOUT, connected_pair, heartbeat};
-use crate::{translate::peer_of, transport};
+use crate::{peer_id::peer_of, transport};
 
 /// Allowed memory growth of the process under attack, in bytes: a quarter of the lobby's stated
 /// worst case. The attackers run in the same process.

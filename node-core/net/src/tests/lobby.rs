@@ -14,8 +14,9 @@ use covey_types::Ticket;
 
 use super::support::{Peer, WAIT_TIMEOUT, config, hello};
 use crate::{
-    DialAddressError, NetConfig, NetError, NetEvent, SourceKind, start,
-    translate::{keypair, node_of},
+    DialAddressError, NetConfig, NetError, NetEvent, SourceKind,
+    peer_id::{keypair, node_of},
+    start,
 };
 
 #[tokio::test]

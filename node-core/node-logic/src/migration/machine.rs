@@ -16,7 +16,7 @@ use crate::{
     migration::{
         MigrationContext,
         copies::{SnapshotCopies, newest_snapshot},
-        evacuation::{Evacuation, EvacuationDeadline, HandOverReason},
+        drain::{Evacuation, EvacuationDeadline, HandOverReason},
         incoming::IncomingHandOffs,
         outgoing::{HandOffCause, OutgoingHandOffs},
         queue::{NewNodeChecks, PlannedMoves},

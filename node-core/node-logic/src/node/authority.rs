@@ -14,7 +14,7 @@ use super::default_names;
 use super::joining::OwnAgents;
 use crate::{
     crdt::{CrdtCommand, CrdtScope},
-    data::DataService,
+    data_folders::DataService,
     message::Refusal,
     migration::Migration,
     node::{Command, Node, machine::local_view, names},

@@ -1,6 +1,6 @@
 //! Default bidder: ask of this node for auctioned work.
 
-use covey_cluster_logic::balancer::NodeLoad;
+use covey_cluster_logic::tasks::NodeLoad;
 use covey_types::credits::Ask;
 
 /// Returns the ask, the price of a node with this load for one second of an agent's work.

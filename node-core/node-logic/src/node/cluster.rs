@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, sync::Arc};
 
-use covey_cluster_logic::balancer::NodeLoad;
+use covey_cluster_logic::tasks::NodeLoad;
 use covey_types::{
     agent::ProgramPolicy,
     certificate::{Certificate, Role},

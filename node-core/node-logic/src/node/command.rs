@@ -15,10 +15,10 @@ use covey_types::{
 use crate::{
     crdt::CrdtCommand,
     migration::{HandOverReason, Rebalance},
+    name_registry::NameCommand,
     node::ModelKeyCommand,
     problems::{ProblemCommand, ProblemKey},
     records::{InviteKey, TlsAuthority},
-    registry::NameCommand,
     supervision::DetachReason,
 };
 

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::{
-    data::DataStatus,
+    data_folders::DataStatus,
     node::Node,
     records::{SharedKey, SharedValue},
     secrets::SecretView,

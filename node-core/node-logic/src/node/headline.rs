@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use covey_types::{Name, agent::Runtime};
 
 use crate::{
-    data::Protection,
+    data_folders::Protection,
     node::{AgentHealth, AgentView, Node, NodeState, NodeView},
     problems::{ProblemKind, ProblemView},
     supervision::Lineage,

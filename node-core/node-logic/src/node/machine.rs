@@ -23,23 +23,23 @@ use ed25519_dalek::SigningKey;
 use super::default_names;
 use crate::{
     crdt::CrdtState,
-    data::DataService,
+    data_folders::DataService,
     event_store::EventStore,
     gossip::{GossipState, signature::WriteVerifier},
     membership::{Membership, Roster},
     message::{GossipDelta, Message, Publication, SyncMessage},
     migration::Migration,
+    name_registry::Registry,
     node::{
         Command, Input, Machine,
+        drain::PendingHandOver,
         graceful_leave::GracefulLeave,
-        hand_over::PendingHandOver,
         joining::{ImportedAgents, OwnAgents},
     },
     outbox::{CommandError, CommandOutcome, Effect, HostReport, Outbox},
     pairing::Pairing,
     problems::{Deliveries, ProblemView, ProblemWatch},
     records::{Breach, Profile, Whereabouts},
-    registry::Registry,
     secrets::Secrets,
     supervision::{Supervision, summary_of},
 };

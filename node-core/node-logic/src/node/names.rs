@@ -12,10 +12,10 @@ use covey_types::{
 };
 
 use crate::{
+    name_registry::{NameCommand, Registry},
     node::Node,
     outbox::{CommandError, CommandOutcome, NameError},
     records::{SharedKey, SharedValue},
-    registry::{NameCommand, Registry},
     supervision::Supervision,
 };
 

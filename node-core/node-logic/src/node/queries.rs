@@ -15,7 +15,7 @@ use covey_types::{
 };
 
 use crate::{
-    data::DataStatus,
+    data_folders::DataStatus,
     event_store::{EventLag, Retention},
     gossip::shared::SharedValues,
     membership::Peer,
@@ -23,6 +23,7 @@ use crate::{
     migration::{
         PlanView, RebalancePreview, may_have_state, plan_moves, plan_view, scheduling_view,
     },
+    name_registry::{NamespaceView, Registry},
     node::{
         AgentView, CandidateView, DataView, FailoverTargetView, FreezeView, LinkView, Node,
         NodeState, NodeView, PeerOpinionView, PlacementView, StatusView, machine::local_view,
@@ -30,7 +31,6 @@ use crate::{
     pairing::PairingView,
     problems::{DataAtStake, Operation},
     records::{NodeRecord, NodeRecordKey, PeerState, SharedKey, SharedValue},
-    registry::{NamespaceView, Registry},
     supervision::{
         DecisionInputs, DesiredState, FailoverTarget, Lineage, LocalView, NodeRating,
         desired_state, freeze_of, intent_of, placement::PlacementCandidate, stopped_services,

@@ -9,7 +9,7 @@ use covey_types::{
 };
 
 use crate::{
-    data::{DataService, ReplacementProgress},
+    data_folders::{DataService, ReplacementProgress},
     node::Node,
     problems::{ProblemKind, ProblemView, Remedy},
     records::{ReplacementRecord, SharedKey},

@@ -1,6 +1,6 @@
 //! Candidates for tasks.
 
-use covey_cluster_logic::balancer::{JobQueue, NodeLoad, Queue, TaskCandidate};
+use covey_cluster_logic::tasks::{JobQueue, NodeLoad, Queue, TaskCandidate};
 use covey_types::{
     agent::{AgentSpec, Confinement, DataSetId, Intent, Isolation, Program, Runtime},
     certificate::Role,
@@ -8,8 +8,8 @@ use covey_types::{
 };
 
 use crate::{
+    name_registry::{NameQuery, NameState, NameTerm, NameView},
     node::Node,
-    registry::{NameQuery, NameState, NameTerm, NameView},
     supervision::{
         desired_state,
         placement::{PlacementCandidate, exclusions},

@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::{
-    data::DataService,
+    data_folders::DataService,
     node::Node,
     outbox::CommandError,
     problems::{ProblemKind, ProblemView, Remedy},

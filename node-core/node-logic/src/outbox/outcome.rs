@@ -144,7 +144,7 @@ pub enum CommandError {
     ReadOnly { reason: String },
 }
 
-/// Result of a [`NameCommand`](crate::registry::NameCommand).
+/// Result of a [`NameCommand`](crate::name_registry::NameCommand).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NameOutcome {
     /// New revision of the metadata.

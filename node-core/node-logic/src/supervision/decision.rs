@@ -14,10 +14,10 @@ use crate::{
     supervision::{
         DesiredState, Lineage, TargetChoice,
         decision_inputs::DecisionInputs,
-        gate::HostedDecision,
         hosted_agent::{HostedAgent, MigrationStage},
         placement::{self, MemberReachability, PlacementCandidate},
         rollout::UpdateStep,
+        run_conditions::HostedDecision,
         spec_of, summary_of,
     },
 };

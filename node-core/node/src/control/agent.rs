@@ -19,7 +19,7 @@ use ts_rs::TS;
 
 use super::{
     ApiError, ApiResult, Control, ErrorCode,
-    core::{up_to, wait_time},
+    dispatch::{up_to, wait_time},
     market::{check_unreserved, close_account},
     requests::requests_with,
     update::check_mounts,

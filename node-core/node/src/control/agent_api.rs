@@ -21,8 +21,8 @@ use futures::future::BoxFuture;
 use super::{ApiError, ErrorCode, caller::Caller, commands};
 use crate::{
     NodeHandle,
-    content::{Content, ContentFetchError},
-    guard::Guard,
+    blob_transfer::{Content, ContentFetchError},
+    call_limits::Guard,
 };
 
 /// Serves agents the commands of the control interface, under the same names.

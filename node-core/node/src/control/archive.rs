@@ -6,7 +6,7 @@ use ts_rs::TS;
 
 use super::{ApiResult, Control, GetJoinPlan, ListArchives};
 use crate::{
-    archive::{Archive, ArchiveRow, JoinPlan},
+    former_cluster::{Archive, ArchiveRow, JoinPlan},
     handle::Replayed,
 };
 

@@ -7,7 +7,7 @@ use ts_rs::TS;
 
 use super::{ApiError, ApiResult, Control, ErrorCode, ListAssistantKeys};
 use crate::serve::{
-    keys::KeyFileError,
+    client_keys::KeyFileError,
     mcp::{McpKey, McpKeys, McpScope},
 };
 

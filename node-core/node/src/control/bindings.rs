@@ -7,9 +7,9 @@ use std::{
 };
 
 use covey_node_logic::{
+    name_registry::ChangeView,
     node::{AgentView, NodeView, StatusView},
     pairing::PairingView,
-    registry::ChangeView,
 };
 use covey_types::{
     agent::{AgentSpec, LogLine},

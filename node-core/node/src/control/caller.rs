@@ -12,7 +12,7 @@ use crate::{
     NodeHandle, Views,
     decide::market::{Market, TradingParty},
     handle::{ScopedPrimitives, SessionClient, TaskClient},
-    observe::monitor::Monitor,
+    observe::metrics::Monitor,
     settings::NodeSettings,
     work::messages::Messages,
 };

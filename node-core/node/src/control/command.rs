@@ -6,7 +6,7 @@ use serde::{Serialize, de::DeserializeOwned};
 use serde_json::Value;
 use ts_rs::TS;
 
-use super::{ApiResult, Control, ErrorCode, caller::Caller, guard};
+use super::{ApiResult, Control, ErrorCode, call_limits, caller::Caller};
 use crate::base::json::to_json;
 
 /// Typed arguments of a command.
@@ -161,7 +161,7 @@ pub(super) fn execute<'a, R: CommandRequest + Send + 'a>(
         control.authorise(role).await?;
         let actor = control.caller.name().or_else(|| actor(&arguments));
         let request = read(arguments)?;
-        guard::admit(control, R::COMMAND, actor).await?;
+        call_limits::admit(control, R::COMMAND, actor).await?;
         Ok(to_json(&run(control, request).await?))
     })
 }

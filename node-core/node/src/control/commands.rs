@@ -8,28 +8,28 @@
 #![expect(unused_qualifications, reason = "a row names the module of its handler")]
 
 use covey_cluster_logic::{
-    balancer::{BalancerView, JobView, PreviewView, TaskPage, TaskView, TasksWaited},
-    economics::{
+    call_limits::GuardView,
+    market::{
         allowance::AllowanceView,
         auction::{AuctionKindView, AuctionView},
         ledger::{AccountView, CostView, CreditHoldView, LedgerAudit, PostingView, Statement},
         reservation::ReservationView,
     },
-    guard::GuardView,
     questions::QuestionView,
     sessions::{ParticipantRecordView, ProtocolView, SessionRow, SessionView},
     settings::{SettingEdit, SettingsVersionView},
+    tasks::{BalancerView, JobView, PreviewView, TaskPage, TaskView, TasksWaited},
     workflows::{WorkflowRow, WorkflowView},
 };
 use covey_import::{ClusterFile, FileDiff, ImportComparison, ImportPlan};
 use covey_node_logic::{
     migration::{PlanView, RebalancePreview},
+    name_registry::{MemberView, NameCount, NamePage, NameQuery, NamespaceView},
     node::{
         AgentView, FailoverTargetView, ImagesView, NodeView, PlacementView, SpecVersionView,
         StatusView, SuccessionView,
     },
     pairing::PairingView,
-    registry::{MemberView, NameCount, NamePage, NameQuery, NamespaceView},
     secrets::SecretView,
 };
 use covey_raft::{AgentLeaseView, CoordinationView, RecoveryPreview};
@@ -47,7 +47,7 @@ use super::{
     *,
 };
 use crate::{
-    archive::{Archive, ArchiveRow, JoinPlan},
+    former_cluster::{Archive, ArchiveRow, JoinPlan},
     handle::{Replayed, SettingsChanged},
     observe::{
         doctor::DoctorReport,
@@ -664,14 +664,14 @@ commands! {
         computers are reachable."
         ["cancel", "pending"];
 
-    "guard.get" guard::get: GetGuard => GuardView,
+    "guard.get" call_limits::get: GetGuard => GuardView,
         Observer Read "Show the guards" "Show circuit breakers, bulkheads and rate limits for \
         calls from this computer."
         ["circuit", "breaker", "bulkhead", "rate", "limit", "throttle", "quota"];
-    "guard.reset" guard::reset: ResetGuard => GuardReset,
+    "guard.reset" call_limits::reset: ResetGuard => GuardReset,
         Operator T1 "Reset a circuit breaker" "Close the circuit breaker of one agent, or of all, \
         on every computer." ["circuit", "breaker", "close"];
-    "rate.reset" guard::reset_rate: ResetRate => (),
+    "rate.reset" call_limits::reset_rate: ResetRate => (),
         Operator T1 "Reset a rate limit" "Reset a rate limit on every computer, for one caller or \
         for all." ["limit", "throttle", "quota", "refill"];
 

@@ -23,7 +23,7 @@ pub use variable::*;
 use super::{
     ApiResult, Control, ErrorCode, GetCoordination,
     caller::Caller,
-    core::{freshness, key, unexpected, wait_time},
+    dispatch::{freshness, key, unexpected, wait_time},
 };
 use covey_os::entropy;
 use covey_raft::CoordinationView;

@@ -12,7 +12,7 @@ use ts_rs::TS;
 
 pub(super) use self::folder::list_folder;
 pub use self::folder::{FolderEntry, FolderListing, ListFolder};
-use super::{ApiResult, Control, core::up_to, requests::requests_with};
+use super::{ApiResult, Control, dispatch::up_to, requests::requests_with};
 pub use crate::operations::backup::{BackupError, view::*};
 use crate::operations::backup::{
     edits, export, files,

@@ -15,8 +15,8 @@ use ts_rs::TS;
 
 use super::{ApiResult, COMMANDS, ConfirmationLevel, Control, ErrorCode, ListDevices};
 use crate::serve::{
+    client_keys::KeyFileError,
     https::{DeviceKey, DeviceRole, Devices, panel_host},
-    keys::KeyFileError,
 };
 
 /// Changes that a responder may make. Each acts on work that others have defined, so none runs a

@@ -6,9 +6,9 @@ mod operations;
 mod sentences;
 
 use covey_cluster_logic::{
-    balancer::TaskError, coordination::CoordinationError, economics::EconomicsError,
-    guard::GuardError, questions::QuestionError, schedules::ScheduleError, sessions::SessionError,
-    settings::SettingsError, workflows::WorkflowError,
+    call_limits::GuardError, coordination::CoordinationError, market::EconomicsError,
+    questions::QuestionError, schedules::ScheduleError, sessions::SessionError,
+    settings::SettingsError, tasks::TaskError, workflows::WorkflowError,
 };
 use covey_node_logic::message::Refusal;
 use covey_types::{Name, NodeId, certificate::Role, event::EventId, secret::SecretName};
@@ -16,7 +16,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{BackupError, COMMANDS, ConfirmationLevel};
-use crate::serve::wake::WakeError;
+use crate::serve::wake_on_lan::WakeError;
 
 /// Outcome of a command.
 pub type ApiResult<T> = Result<T, ApiError>;

@@ -26,9 +26,9 @@ pub use subscription::*;
 use super::{
     ApiResult, CheckEvents, Control, ErrorCode,
     caller::Caller,
-    core::{unexpected, up_to},
+    dispatch::{unexpected, up_to},
 };
-use crate::observe::sentence::{Sentence, describe_event, describe_repeats};
+use crate::observe::event_text::{Sentence, describe_event, describe_repeats};
 
 /// Stored event, with its description for people.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]

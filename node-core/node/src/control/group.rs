@@ -2,7 +2,7 @@
 
 use covey_node_logic::{
     Command, Node,
-    registry::{MemberView, NameCommand, NamespaceView},
+    name_registry::{MemberView, NameCommand, NamespaceView},
 };
 use covey_types::{Name, metadata::Metadata, name_claim::NameBackend};
 use serde::{Deserialize, Serialize};

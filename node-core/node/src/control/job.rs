@@ -1,6 +1,6 @@
 //! Commands about jobs, and the messages of a client that runs them.
 
-use covey_cluster_logic::balancer::{JobClass, JobView, NewTask, TaskPhase};
+use covey_cluster_logic::tasks::{JobClass, JobView, NewTask, TaskPhase};
 use covey_os::task::Task;
 use covey_runner::{JobSpool, JobStream, OutputFrame};
 use covey_types::{Name, certificate::Role, job::JobSpec};
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 use ts_rs::TS;
 
-use super::{ApiError, ApiResult, Control, ErrorCode, TasksSubmitted, core::up_to};
+use super::{ApiError, ApiResult, Control, ErrorCode, TasksSubmitted, dispatch::up_to};
 use crate::{
     serve::reservations::{describe, held_by_other},
     work::jobs::{JobOutputError, OutputForm, OutputPart},

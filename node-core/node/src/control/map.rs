@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, path::PathBuf};
 
-use covey_cluster_logic::balancer::Tasks;
+use covey_cluster_logic::tasks::Tasks;
 use covey_types::{Name, NodeId, agent::Confinement, job::JobSpec, secret::SecretName};
 use serde::{Deserialize, Serialize};
 use tokio::task::spawn_blocking;

@@ -13,7 +13,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiError, ApiResult, ErrorCode, caller::Caller, core::wait_time};
+use super::{ApiError, ApiResult, ErrorCode, caller::Caller, dispatch::wait_time};
 use crate::{
     rpc::{AgentCallError, AsyncHandle, CallReply, RpcCall},
     work::messages::{Messages, SendMessageError},

@@ -14,7 +14,7 @@ mod window;
 use std::collections::BTreeSet;
 
 use covey_node_logic::{
-    monitor::{Metric, MetricSource, MetricUnit},
+    metrics::{Metric, MetricSource, MetricUnit},
     node::NodeState,
 };
 use covey_os::clock;
@@ -38,7 +38,7 @@ use self::{
 };
 use super::{ApiResult, Control, ErrorCode, ListMetrics};
 use crate::{
-    observe::monitor::{SeriesSources, replica_number},
+    observe::metrics::{SeriesSources, replica_number},
     rpc::PeerQuery,
 };
 

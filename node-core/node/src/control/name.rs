@@ -5,15 +5,15 @@ use std::time::Duration;
 use covey_cluster_logic::{cluster_state::ClusterState, name_leases::NameLease};
 use covey_node_logic::{
     Command, CommandError, CommandOutcome,
+    name_registry::{NameCommand, NameCount, NamePage, NameQuery, NameTerm},
     outbox::{NameError, NameOutcome, NameOwner, Route},
-    registry::{NameCommand, NameCount, NamePage, NameQuery, NameTerm},
 };
 use covey_raft::Freshness;
 use covey_types::{Epoch, Name, NodeId, metadata::Metadata, name_claim::NameBackend};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiError, ApiResult, Control, ErrorCode, caller::Caller, core::unexpected};
+use super::{ApiError, ApiResult, Control, ErrorCode, caller::Caller, dispatch::unexpected};
 
 /// Registers names for this node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]

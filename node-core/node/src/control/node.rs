@@ -15,8 +15,8 @@ use ts_rs::TS;
 use super::{ApiResult, Control, ErrorCode, GetSuccession};
 use crate::{
     observe::inspect::NodeLogQuery,
-    operations::retire::{departure, evacuation, precondition},
-    serve::wake::WakeTarget,
+    operations::retire::{drain, last_copies, precondition},
+    serve::wake_on_lan::WakeTarget,
 };
 
 /// Revokes the membership of a node permanently.
@@ -134,15 +134,12 @@ pub(super) async fn revoke(control: &Control, request: RevokeMember) -> ApiResul
         control.execute(Command::Revoke { node: request.node }).await?;
         return control.execute(Command::UninviteAll).await;
     }
-    precondition::check_hand_over(
-        departure::drain(&control.node, request.node).await,
-        request.force,
-    )?;
+    precondition::check_hand_over(drain::drain(&control.node, request.node).await, request.force)?;
     let is_alive = |node: &NodeView| node.id == request.node && node.state == NodeState::Alive;
     let has_reachable_history = control.view_now().await?.nodes.iter().any(is_alive);
     if has_reachable_history && request.node != control.node.id() && !request.force {
-        evacuation::evacuate(&control.node, request.node).await?;
-        if departure::dismiss(&control.node, request.node).await? {
+        last_copies::evacuate(&control.node, request.node).await?;
+        if drain::dismiss(&control.node, request.node).await? {
             return Ok(());
         }
     }
@@ -192,7 +189,7 @@ pub(super) async fn stop(control: &Control, request: StopNode) -> ApiResult<()> 
     let (reply, outcome) = oneshot::channel();
     let task_control = control.clone();
     control.node.parts.tasks.spawn(async move {
-        let result = departure::hand_over_before_stop(&task_control.node).await;
+        let result = drain::hand_over_before_stop(&task_control.node).await;
         if result.is_ok() {
             task_control.request_stop();
         }

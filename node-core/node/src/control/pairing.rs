@@ -8,11 +8,11 @@ use covey_types::{ClusterId, DurationExt as _, NodeId, Wall, certificate::Role};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiResult, ConfirmCode, Control, ErrorCode, Withdraw, core::unexpected};
+use super::{ApiResult, ConfirmCode, Control, ErrorCode, Withdraw, dispatch::unexpected};
 use crate::{
     Views,
     base::invite::{InviteLink, LinkError, to_short_address},
-    operations::retire::departure,
+    operations::retire::drain,
 };
 
 /// Leaves the cluster permanently: this node then forms a new cluster alone.
@@ -142,8 +142,8 @@ pub(super) async fn confirm(control: &Control, _: ConfirmCode) -> ApiResult<()> 
 }
 
 pub(super) async fn leave(control: &Control, request: LeaveCluster) -> ApiResult<()> {
-    departure::prepare_leave(&control.node, request.force).await?;
-    departure::transfer_vote(&control.node).await;
+    drain::prepare_leave(&control.node, request.force).await?;
+    drain::transfer_vote(&control.node).await;
     control.execute(Command::LeaveCluster).await
 }
 

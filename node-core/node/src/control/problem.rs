@@ -4,7 +4,7 @@ mod delivery;
 
 use covey_node_logic::{
     Command,
-    monitor::AlertThresholds,
+    metrics::AlertThresholds,
     problems::{ProblemCommand, ProblemKey},
 };
 use covey_types::{

@@ -9,9 +9,9 @@ use std::{
 
 use covey_cluster_logic::settings::SettingsVersionView;
 use covey_node_logic::{
+    name_registry::ChangeView,
     node::{AgentView, NodeView, StatusView},
     pairing::PairingView,
-    registry::ChangeView,
 };
 use covey_types::{
     Name, NodeId,

@@ -3,12 +3,12 @@
 use std::iter::successors;
 
 use covey_cluster_logic::{
-    balancer::{JobClass, NewTask, QueueError, TaskPayload, Tasks},
     cluster_state::{ApplyResponse, ClusterState},
     schedules::{
         AloneRule, MissedRule, OverlapRule, Schedule, ScheduleCommand, SchedulePlan,
         ScheduleResponse, ScheduledRun,
     },
+    tasks::{JobClass, NewTask, QueueError, TaskPayload, Tasks},
 };
 use covey_os::clock;
 use covey_raft::{PROPOSE_TIMEOUT, ProposeError};

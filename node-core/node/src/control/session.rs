@@ -20,7 +20,7 @@ use self::participants::NamedParticipant;
 use super::{
     ApiError, ApiResult, Control, ErrorCode, ListParticipantRecords, ListProtocols, ListSessions,
     caller::Caller,
-    core::{key, unexpected, wait_time},
+    dispatch::{key, unexpected, wait_time},
 };
 use crate::{
     decide::sessions::subject::{self, SubjectError},

@@ -7,7 +7,7 @@ use covey_types::Name;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{ApiResult, Control, ErrorCode, ListSettings, core, secret};
+use super::{ApiResult, Control, ErrorCode, ListSettings, dispatch, secret};
 use crate::{
     handle::{SettingRequest, SettingsChanged},
     settings::{LocalSettingsError, SettingsView},
@@ -116,7 +116,7 @@ pub(super) async fn change(
         }
     }
     let command = SettingsCommand::Change { changes, expected };
-    let key = core::key(key)?;
+    let key = dispatch::key(key)?;
     Ok(control.node.change_settings(SettingRequest { command, key, queue }).await?)
 }
 

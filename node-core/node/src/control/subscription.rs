@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use covey_node_logic::{
     Node,
-    registry::{ChangeKind, ChangeView},
+    name_registry::{ChangeKind, ChangeView},
 };
 use covey_os::clock;
 use tokio::{

@@ -5,11 +5,11 @@ mod balancer;
 use std::time::Duration;
 
 use covey_cluster_logic::{
-    balancer::{
+    request_key::{IdempotencyKey, RequestKey},
+    tasks::{
         JobQueue, NewTask, Pay, Queue, TaskCommand, TaskFilter, TaskPage, TaskPayload, TaskPhase,
         TaskView, Tasks, TasksWaited,
     },
-    request_key::{IdempotencyKey, RequestKey},
 };
 use covey_types::{Credits, Name, agent::TaskPriority, trace::TraceContext};
 use serde::{Deserialize, Serialize};
@@ -18,10 +18,10 @@ use ts_rs::TS;
 use super::{
     ApiResult, Control, ErrorCode,
     caller::Caller,
-    core::{up_to, wait_time},
+    dispatch::{up_to, wait_time},
     message::reject_reserved_method,
 };
-use crate::work::balancer::SchemaValidator;
+use crate::work::tasks::SchemaValidator;
 
 pub use balancer::*;
 
@@ -266,7 +266,7 @@ fn validate_key(key: &IdempotencyKey) -> ApiResult<IdempotencyKey> {
 
 /// Returns the queue of the tasks that require `capabilities`.
 fn queue(capabilities: &[String]) -> ApiResult<Queue> {
-    Queue::from_words(capabilities).map_err(|_error: covey_cluster_logic::balancer::QueueError| {
+    Queue::from_words(capabilities).map_err(|_error: covey_cluster_logic::tasks::QueueError| {
         ErrorCode::bad_value("capabilities", capabilities.join("+")).into()
     })
 }

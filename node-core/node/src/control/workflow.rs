@@ -8,7 +8,7 @@ use std::{
 };
 
 use covey_cluster_logic::{
-    balancer::{JobClass, NewTask},
+    tasks::{JobClass, NewTask},
     workflows::{
         ITEM, StepCondition, StepPlan, WorkflowCommand, WorkflowError, WorkflowPlan, WorkflowRow,
         WorkflowView, shell_line,
@@ -25,7 +25,7 @@ use ts_rs::TS;
 use super::{
     ApiResult, Control, ErrorCode, ListWorkflows,
     caller::Caller,
-    core::{key, wait_time},
+    dispatch::{key, wait_time},
     task::NewTaskRequest,
 };
 use crate::operations::backup::paths::local_folder;

@@ -1,7 +1,7 @@
 //! Ledger and auctions, as used by this node's user and agents, and the duties of this node as a
 //! steward.
 //!
-//! The state is replicated by the Raft group ([`covey_cluster_logic::economics`]); this module stores none.
+//! The state is replicated by the Raft group ([`covey_cluster_logic::market`]); this module stores none.
 //! Sealed bids of this node's user are the exception: their openings stay in the data folder
 //! until the reveal phase.
 

@@ -5,10 +5,10 @@
 //! agent that has responded repeats its response without handling the call twice. A model
 //! is asked again. People respond through questions, without the steward.
 
-mod follow;
+mod launcher;
 mod model;
 mod prompt;
 mod steward;
 pub(crate) mod subject;
 
-pub(crate) use follow::start;
+pub(crate) use launcher::start;

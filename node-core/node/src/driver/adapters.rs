@@ -4,8 +4,8 @@ use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use covey_cluster_logic::{
+    call_limits::{Quota, QuotaRequest, QuotaState, TokenGrant},
     cluster_state::{ApplyError, ApplyResponse, Assertion, ClusterState, Proposal, SigningContext},
-    guard::{Quota, QuotaRequest, QuotaState, TokenGrant},
 };
 use covey_net::{FrameSink, Net, SendError, TrafficClass, Tunnel};
 use covey_node_logic::Input;
@@ -22,7 +22,7 @@ use tokio::time::Instant;
 
 use crate::{
     base::{Base, requests::RequestQueue, tunnel::Tunnels},
-    guard::TokenSource,
+    call_limits::TokenSource,
     rpc::{
         AgentMessage, Agents, FrameTransport, HostedAgents, NodeRpc, Routes, RpcFault, UnsentReason,
     },

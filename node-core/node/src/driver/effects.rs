@@ -13,7 +13,7 @@ use covey_types::{
 use tokio::time::Instant;
 
 use super::{event_loop::Driver, lease_tasks::LeaseClaim, views::ViewChange};
-use crate::archive::{Archive, ArchivedGroup};
+use crate::former_cluster::{Archive, ArchivedGroup};
 
 impl Driver {
     /// Executes all pending effects in order, and the replies after the others.

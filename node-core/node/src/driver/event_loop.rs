@@ -39,7 +39,7 @@ use crate::{
     rpc::{RouteError, RouteRequest},
     serve::{
         gateway::{LanServices, PortClients, TcpListeners},
-        wake,
+        wake_on_lan,
     },
 };
 
@@ -366,7 +366,7 @@ impl Driver {
         } else if let Input::LobbyListening { addresses } = input {
             drop(self.lobby.send_replace(addresses.clone()));
         } else if let Input::Listening { .. } = input {
-            self.parts.tasks.spawn(wake::report_addresses(self.results.clone()));
+            self.parts.tasks.spawn(wake_on_lan::report_addresses(self.results.clone()));
         }
     }
 

@@ -13,7 +13,7 @@ use covey_runner::SampleError;
 use super::{
     identity::IdentityError,
     lock::{Holder, Lock, LockFailure},
-    quarantine, reserve,
+    quarantine, reserve_file,
 };
 use crate::StartOptions;
 
@@ -76,7 +76,7 @@ pub(crate) fn open_folder(options: &StartOptions) -> Result<Lock, StartError> {
     if folder::make_private(path).map_err(folder_error(path))? {
         tracing::info!("access of other users to the data folder is removed");
     }
-    if let Err(error) = reserve::release_if_needed(path) {
+    if let Err(error) = reserve_file::release_if_needed(path) {
         tracing::warn!(%error, "the disk is full, and no reserved space can be freed");
     }
 
@@ -86,7 +86,7 @@ pub(crate) fn open_folder(options: &StartOptions) -> Result<Lock, StartError> {
     })?;
     quarantine::archive_lost_identity(options).map_err(folder_error(path))?;
 
-    if let Err(error) = reserve::refill(path) {
+    if let Err(error) = reserve_file::refill(path) {
         tracing::warn!(%error, "cannot reserve space for a start on a full disk");
     }
     Ok(lock)

@@ -2,7 +2,7 @@
 
 use std::{sync::Arc, time::Duration};
 
-use covey_node_logic::registry::Registry;
+use covey_node_logic::name_registry::Registry;
 use covey_os::clock;
 use covey_types::Epoch;
 use parking_lot::{Mutex, MutexGuard};

@@ -10,11 +10,11 @@ use covey_runner::Host;
 
 use super::NameLeaseClock;
 use crate::{
-    archive::Archives,
     base::supervisor::Supervisor,
-    content::Content,
+    blob_transfer::Content,
     decide::market::SealedBidStore,
-    observe::{availability::Availability, monitor::Monitor},
+    former_cluster::Archives,
+    observe::{availability::Availability, metrics::Monitor},
     rpc::NodeRpc,
     serve::{
         gateway::Gateway,
@@ -22,7 +22,7 @@ use crate::{
         mcp::{McpKeys, McpServers},
         model_copies::CopyQueue,
         models::Models,
-        wake::WakeOnLan,
+        wake_on_lan::WakeOnLan,
     },
     work::{exec::ExecSessions, jobs::Jobs, maps::Maps, messages::Messages, stacks::Stacks},
 };

@@ -3,9 +3,9 @@
 //! A foreign web page cannot control the node: the page knows no token, its `Origin` is rejected,
 //! and DNS rebinding fails at the `Host` check.
 
+mod auth;
 mod content;
 mod devices;
-mod guard;
 mod jobs;
 mod login;
 mod mcp;
@@ -31,7 +31,7 @@ use axum::{
     routing::{any, get, post},
     serve::{Listener as _, ListenerExt as _},
 };
-use covey_cluster_logic::guard::GuardError;
+use covey_cluster_logic::call_limits::GuardError;
 use covey_os::{
     entropy::{self, EntropyError},
     task::{Task, TaskSet},
@@ -285,15 +285,15 @@ where
 }
 
 fn router(shared: Arc<HttpState>) -> Router {
-    let require_token = middleware::from_fn_with_state(Arc::clone(&shared), guard::token);
+    let require_token = middleware::from_fn_with_state(Arc::clone(&shared), auth::token);
     let metrics = Router::new()
         .route("/metrics", get(prometheus))
-        .route_layer(middleware::from_fn_with_state(Arc::clone(&shared), guard::metrics_token));
+        .route_layer(middleware::from_fn_with_state(Arc::clone(&shared), auth::metrics_token));
     let for_programs_too = Router::new()
         .route("/command/{name}", post(command))
         .route("/content/tree", post(content::put))
         .route("/content/tree/{id}", get(content::get))
-        .route_layer(middleware::from_fn_with_state(Arc::clone(&shared), guard::any_token));
+        .route_layer(middleware::from_fn_with_state(Arc::clone(&shared), auth::any_token));
     let api = Router::new()
         .route("/login/{code}", post(login::add))
         .route_layer(require_token)
@@ -314,8 +314,8 @@ fn router(shared: Arc<HttpState>) -> Router {
         .route("/oauth/callback", get(sign_in::finish))
         .fallback(serve_panel)
         .layer(DefaultBodyLimit::max(MAX_BODY_LEN))
-        .layer(middleware::from_fn_with_state(Arc::clone(&shared), guard::until_replaced))
-        .layer(middleware::from_fn_with_state(Arc::clone(&shared), guard::origin))
+        .layer(middleware::from_fn_with_state(Arc::clone(&shared), auth::until_replaced))
+        .layer(middleware::from_fn_with_state(Arc::clone(&shared), auth::origin))
         .with_state(shared)
 }
 
@@ -344,7 +344,7 @@ async fn route_request(
     mut request: Request,
     client: &Downstream,
 ) -> Response {
-    let host = guard::single_header(request.headers(), &header::HOST).unwrap_or_default();
+    let host = auth::single_header(request.headers(), &header::HOST).unwrap_or_default();
     let agent = match agent_of(host) {
         Some(labels) => Some(gateway.agent_at(labels).await),
         None => gateway.owner_of(host).map(Some),

@@ -7,7 +7,7 @@
 
 mod advice;
 mod audit;
-mod own;
+mod builtin_tools;
 mod revision;
 mod screening;
 mod server;

@@ -4,8 +4,8 @@ use covey_node_logic::Node;
 
 use super::NodeHandle;
 use crate::{
-    archive::{ArchivedGroup, JoinPlan},
     base::requests::AskError,
+    former_cluster::{ArchivedGroup, JoinPlan},
 };
 
 impl NodeHandle {

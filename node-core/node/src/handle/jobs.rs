@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use covey_cluster_logic::{
-    balancer::{JobView, Task, TaskError},
     cluster_state::StatePart,
+    tasks::{JobView, Task, TaskError},
 };
 use covey_raft::ProposeError;
 use tokio::sync::watch;

@@ -21,7 +21,7 @@ use ts_rs::TS;
 use super::{
     ChangeError, NodeHandle, ScopedPrimitives, ScopedValueKind, SettingRequest, SettingsChanged,
 };
-use crate::{archive::ArchiveError, base::requests::AskError};
+use crate::{base::requests::AskError, former_cluster::ArchiveError};
 
 /// Result of a replay. A repeated replay finds the restored items as existing.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]

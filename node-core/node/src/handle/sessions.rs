@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use covey_cluster_logic::{
     cluster_state::ApplyResponse,
-    economics::reservation::blocking,
+    market::reservation::blocking,
     request_key::IdempotencyKey,
     sessions::{
         AgentInstance, ParticipantRecordView, Session, SessionCommand, SessionResponse, SessionRow,
@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep_until, timeout_at};
 use super::NodeHandle;
 use crate::{
     base::requests::AskError,
-    content::Content,
+    blob_transfer::Content,
     serve::{models::Models, reservations::active_reservations},
     work::messages::Messages,
 };

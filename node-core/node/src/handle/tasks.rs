@@ -6,11 +6,11 @@ use std::{
 };
 
 use covey_cluster_logic::{
-    balancer::{
+    cluster_state::{ApplyError, ApplyResponse, ClusterState},
+    tasks::{
         BalancerView, LoadLimits, NewTask, PreviewView, Queue, StrategyKind, Stuck, TaskCandidate,
         TaskCommand, TaskError, TaskFilter, TaskPage, TaskResponse, TaskView, Tasks, TasksWaited,
     },
-    cluster_state::{ApplyError, ApplyResponse, ClusterState},
 };
 use covey_raft::{ConsensusHandle, PROPOSE_TIMEOUT, ProposeError};
 use covey_types::Name;

@@ -3,7 +3,7 @@
 use std::{future::ready, time::Duration};
 
 use covey_node_logic::{
-    monitor::Histogram,
+    metrics::Histogram,
     node::{LinkView, NodeState, NodeView},
 };
 use covey_runner::{Host, MethodMeasure};

@@ -3,12 +3,12 @@
 //! The removal is the last step, so a retirement that fails or is interrupted loses no data, and
 //! can be repeated.
 
-pub(crate) mod departure;
+pub(crate) mod drain;
 mod error;
-pub(crate) mod evacuation;
+pub(crate) mod last_copies;
 pub(crate) mod precondition;
 
-use covey_cluster_logic::{balancer::TaskPayload, cluster_state::ClusterState};
+use covey_cluster_logic::{cluster_state::ClusterState, tasks::TaskPayload};
 use covey_node_logic::{
     Command, Node,
     node::{NodeState, NodeView},
@@ -90,7 +90,7 @@ pub(crate) async fn preview(
         view.obstacles.push(RetirementObstacle::new(kind, Some(&name), text));
     }
     view.obstacles.extend(bound_work(handle, member, &views).await?);
-    for sole in evacuation::sole_snapshots(handle, id).await? {
+    for sole in last_copies::sole_snapshots(handle, id).await? {
         if !sole.has_keeper() {
             let text = format!("No other computer may store the snapshots of {}", sole.agent);
             let kind = RetirementObstacleKind::Data;
@@ -100,7 +100,7 @@ pub(crate) async fn preview(
         view.data.push(sole.agent);
     }
     // Without a response, the evacuation fails later.
-    view.obstacles.extend(evacuation::stashes(handle, id).await.unwrap_or_default());
+    view.obstacles.extend(last_copies::stashes(handle, id).await.unwrap_or_default());
     let group = handle.primitives().wait_for_group().await?;
     view.obstacles.extend(group.read_tasks(|state| bound_schedules(state, member)));
     if other_admin(&views, id).is_none() {
@@ -115,7 +115,7 @@ pub(crate) async fn run(handle: &NodeHandle, node: NodeId) -> Result<(), RetireE
     let RetirementView { agents, obstacles, .. } = preview(handle, node).await?;
     refuse_obstacles(obstacles)?;
 
-    departure::move_agents(handle, node, agents).await?;
+    drain::move_agents(handle, node, agents).await?;
     // A pin to a removed member would show as a preference that can never be met.
     let views = handle.view_now().await?;
     for agent in &views.agents {
@@ -123,7 +123,7 @@ pub(crate) async fn run(handle: &NodeHandle, node: NodeId) -> Result<(), RetireE
             handle.execute(Command::MoveAgent { name: agent.id.clone(), to: None }).await?;
         }
     }
-    evacuation::evacuate(handle, node).await?;
+    last_copies::evacuate(handle, node).await?;
     precondition::check(handle, Operation::Retire(node), false).await?;
 
     // The steps above may take an hour, in which agents and schedules can appear.
@@ -140,7 +140,7 @@ pub(crate) async fn run(handle: &NodeHandle, node: NodeId) -> Result<(), RetireE
 }
 
 async fn remove_other(handle: &NodeHandle, member: NodeId) -> Result<(), RetireError> {
-    if departure::dismiss(handle, member).await? {
+    if drain::dismiss(handle, member).await? {
         return Ok(());
     }
     // An admin that stays may be retiring this node at the same time.
@@ -154,7 +154,7 @@ async fn remove_other(handle: &NodeHandle, member: NodeId) -> Result<(), RetireE
 async fn remove_self(handle: &NodeHandle) -> Result<(), RetireError> {
     let views = handle.view_now().await?;
     let admin = other_admin(&views, handle.id()).ok_or(RetireError::NoOtherAdmin)?;
-    departure::transfer_vote(handle).await;
+    drain::transfer_vote(handle).await;
     if !request_revocation(&handle.parts.net, admin).await {
         return Err(RetireError::NoOtherAdmin);
     }
@@ -208,7 +208,7 @@ async fn bound_work(
         }
     }
 
-    if member.this && !evacuation::undelivered_results(handle, member.id).await.is_empty() {
+    if member.this && !last_copies::undelivered_results(handle, member.id).await.is_empty() {
         let text = format!(
             "Results of jobs may be only on {computer}: retire it from another computer, which copies them"
         );

@@ -1,12 +1,12 @@
 //! Errors of agent calls.
 
 use bytes::Bytes;
-use covey_cluster_logic::guard;
+use covey_cluster_logic::call_limits;
 use covey_types::{Name, NodeId, agent::is_callers_mistake};
 use serde::{Deserialize, Serialize};
 
 use super::MAX_BODY_LEN;
-use crate::guard::Outcome;
+use crate::call_limits::Outcome;
 
 /// Error of an agent call; [`AgentCallError::may_have_run`] reports whether the agent may still have
 /// executed the call.
@@ -39,7 +39,7 @@ pub enum AgentCallError {
     Busy { name: Name },
     /// The guard of this node rejected the call.
     #[error(transparent)]
-    Guarded(#[from] Box<guard::GuardError>),
+    Guarded(#[from] Box<call_limits::GuardError>),
     /// The role of this node does not allow calls.
     #[error("the role of this node does not allow calls")]
     Refused,
@@ -101,17 +101,17 @@ impl AgentCallError {
 /// Classifies the result of a call for the guard: success, failure of the agent, or neither.
 pub(super) fn outcome<T>(result: &Result<T, AgentCallError>) -> Outcome {
     let Err(error) = result else {
-        return Outcome { result: guard::CallResult::Succeeded, ran: true };
+        return Outcome { result: call_limits::CallResult::Succeeded, ran: true };
     };
     let ran = error.may_have_run();
     let result = match error {
         AgentCallError::Agent { code, .. } if is_callers_mistake(*code) => {
-            guard::CallResult::Succeeded
+            call_limits::CallResult::Succeeded
         }
         AgentCallError::Agent { .. }
         | AgentCallError::Unreachable { .. }
         | AgentCallError::Crashed { .. }
-        | AgentCallError::TimedOut { .. } => guard::CallResult::Failed,
+        | AgentCallError::TimedOut { .. } => call_limits::CallResult::Failed,
         // These errors do not count against the agent. After `Lost`, for example, the agent's node
         // is gone, and the agent is about to fail over.
         AgentCallError::Lost { .. }
@@ -125,7 +125,7 @@ pub(super) fn outcome<T>(result: &Result<T, AgentCallError>) -> Outcome {
         | AgentCallError::NotJson
         | AgentCallError::KeyReused { .. }
         | AgentCallError::BadKey
-        | AgentCallError::NodeStopped => guard::CallResult::Inconclusive,
+        | AgentCallError::NodeStopped => call_limits::CallResult::Inconclusive,
     };
     Outcome { result, ran }
 }

@@ -1,7 +1,7 @@
 //! Frames between nodes: version, head, and body.
 
 use bytes::Bytes;
-use covey_cluster_logic::guard::BreakerChange;
+use covey_cluster_logic::call_limits::BreakerChange;
 use covey_types::{
     Epoch,
     agent::{LogFilter, TaskPriority},

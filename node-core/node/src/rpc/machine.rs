@@ -10,7 +10,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use covey_cluster_logic::guard::BreakerChange;
+use covey_cluster_logic::call_limits::BreakerChange;
 use covey_node_logic::outbox::Route;
 use covey_os::task::TaskSet;
 use covey_types::{
@@ -36,7 +36,7 @@ use super::{
     serve::CallLimits,
     window::KeyWindow,
 };
-use crate::{base::handlers::Handlers, guard::Guard};
+use crate::{base::handlers::Handlers, call_limits::Guard};
 
 /// RPC layer of one node, which sends and serves the messages of agents; cheap to clone.
 #[derive(Debug)]

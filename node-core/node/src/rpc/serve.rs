@@ -7,7 +7,7 @@ use std::{
 };
 
 use bytes::Bytes;
-use covey_cluster_logic::guard::RemoteBreakerChange;
+use covey_cluster_logic::call_limits::RemoteBreakerChange;
 use covey_types::{
     Epoch, Name, NodeId, agent::TaskPriority, attestation::Attestation, trace::TraceContext, wire,
 };

@@ -8,7 +8,7 @@ use std::{
 
 use bytes::Bytes;
 use covey_cluster_logic::{
-    guard::{GuardError, Quota, QuotaRequest, QuotaState, TokenGrant},
+    call_limits::{GuardError, Quota, QuotaRequest, QuotaState, TokenGrant},
     settings::Values,
 };
 use covey_node_logic::outbox::Route;
@@ -23,7 +23,7 @@ use futures::future::{BoxFuture, join_all};
 use tokio::{sync::mpsc, task::unconstrained};
 
 use super::*;
-use crate::guard::{Guard, Rules, TokenSource};
+use crate::call_limits::{Guard, Rules, TokenSource};
 
 const A: NodeId = NodeId([1; 32]);
 const B: NodeId = NodeId([2; 32]);

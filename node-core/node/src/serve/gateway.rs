@@ -8,7 +8,7 @@
 //! - [`server`] accepts requests, and [`http`] or [`grpc`] forwards them.
 //! - [`connect`](Gateway::connect) opens a connection to the agent's port, through a tunnel of the
 //!   fabric if the agent runs on another node.
-//! - [`detour`] leads requests around members that have fallen silent.
+//! - [`spare_routing`] leads requests around members that have fallen silent.
 //! - [`lan`] serves agents to devices without Covey, and [`entrance`] decides who gets in.
 //! - [`tls`] does the same with HTTPS.
 //! - [`stack_ports`] leaves ports to the containers of this computer.
@@ -41,7 +41,6 @@ mod clients;
 mod connections;
 mod containers;
 mod cors;
-mod detour;
 mod entrance;
 #[cfg(any(test, feature = "fuzz"))]
 pub(crate) mod fuzz;
@@ -62,6 +61,7 @@ mod reports;
 mod reserved;
 mod served_by;
 mod server;
+mod spare_routing;
 mod stack_ports;
 mod tls;
 mod trace;
@@ -84,9 +84,9 @@ use tokio::time::{Instant, sleep};
 
 use self::{
     connections::{Connections, InFlight, Instance},
-    detour::wait_for_detour,
     entrance::EntranceTable,
     listeners::BlockedPorts,
+    spare_routing::wait_for_detour,
     stack_ports::ContainerPorts,
 };
 use crate::{
@@ -96,7 +96,7 @@ use crate::{
         traffic::{TrafficMeters, TrafficTable},
     },
     rpc::{AgentCallError, NodeRpc, PreviousAttempt},
-    serve::{models::Models, wake::WakeOnLan},
+    serve::{models::Models, wake_on_lan::WakeOnLan},
     settings::NodeSettings,
 };
 

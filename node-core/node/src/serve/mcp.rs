@@ -4,11 +4,11 @@
 //! moves or is lost. Messages pass unchanged, except for their ids: a node does not interpret
 //! tools.
 
-mod follow;
+mod refresh;
 mod scope;
 mod tools;
 
-pub(crate) use follow::start;
+pub(crate) use refresh::start;
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -23,8 +23,8 @@ use serde_json::value::RawValue;
 use tokio::sync::{mpsc, watch};
 
 use crate::serve::{
+    client_keys::{ClientKey, KeyFile, KeyScope},
     gateway::{Gateway, McpConnection},
-    keys::{ClientKey, KeyFile, KeyScope},
 };
 
 pub use scope::{McpAccess, McpAdviser, McpGrant, McpScope, McpScopeError};

@@ -2,7 +2,7 @@
 
 use chrono::{DateTime, Timelike as _};
 use chrono_tz::Tz;
-use covey_cluster_logic::economics::reservation::{ActiveReservation, ReservationTarget};
+use covey_cluster_logic::market::reservation::{ActiveReservation, ReservationTarget};
 use covey_node_logic::{Node, node::NodeView};
 use covey_os::clock;
 use covey_raft::ConsensusHandle;

@@ -5,7 +5,7 @@
 
 use std::{collections::BTreeMap, future::ready, time::Duration};
 
-use covey_cluster_logic::balancer::{TaskPhase, Tasks};
+use covey_cluster_logic::tasks::{TaskPhase, Tasks};
 use covey_node_logic::{
     node::{AgentHealth, AgentView, NodeState, NodeView},
     problems::ProblemSeverity,
@@ -18,7 +18,7 @@ use super::models::{Models, prometheus_text};
 use crate::{
     Views,
     base::Base,
-    observe::monitor::{
+    observe::metrics::{
         Monitor,
         prometheus::{PrometheusText, float},
     },

@@ -1,6 +1,6 @@
 //! Jobs: programs that run once on one node, and their output, which every node can read.
 //!
-//! A job is a task whose queue names the constraints on its node (`covey_cluster_logic::balancer`). The
+//! A job is a task whose queue names the constraints on its node (`covey_cluster_logic::tasks`). The
 //! steward of the queue assigns the job, and the assigned node takes it from the cluster state:
 //! [`JobRunner`] starts, ends and reports jobs. [`Jobs`] reads their output on any node.
 //!
@@ -36,7 +36,7 @@ use covey_cluster_logic::cluster_state::StatePart;
 use covey_types::Name;
 
 use self::{execution::JobExecution, inputs::keep_inputs, runner::JobRunner};
-use crate::{base::Base, content::Content};
+use crate::{base::Base, blob_transfer::Content};
 
 /// Starts the runner for the jobs of this node, and serves their output to other members.
 ///

@@ -39,7 +39,7 @@ use std::{
     sync::Arc,
 };
 
-use covey_cluster_logic::balancer::TaskPhase;
+use covey_cluster_logic::tasks::TaskPhase;
 use covey_net::Net;
 use covey_os::{clock, folder};
 use covey_raft::{ConsensusHandle, ProposeError};

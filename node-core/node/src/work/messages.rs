@@ -2,11 +2,11 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_cluster_logic::balancer::{Queue, TaskCandidate};
+use covey_cluster_logic::tasks::{Queue, TaskCandidate};
 use covey_node_logic::{
     Command, Node,
+    name_registry::{MemberView, NameCommand, NameQuery, NameTerm},
     outbox::NameError,
-    registry::{MemberView, NameCommand, NameQuery, NameTerm},
 };
 use covey_os::{entropy, task::TaskSet};
 use covey_runner::Host;

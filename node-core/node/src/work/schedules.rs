@@ -4,10 +4,10 @@
 //! schedule and the current time, so a new steward continues with the next planned time.
 
 mod calendar;
-mod follow;
 #[cfg(test)]
 mod tests;
+mod trigger;
 
 pub(crate) use calendar::Calendar;
 use calendar::Due;
-pub(crate) use follow::start;
+pub(crate) use trigger::start;

@@ -16,8 +16,8 @@ use tokio::{
 
 use super::{RaftGroup, copies::LearnerAcks, voters::MembershipSnapshot};
 use crate::{
-    calls::RaftCalls,
     error::ProposeError,
+    peer_client::RaftCalls,
     types::{ProposalBatch, Raft},
 };
 

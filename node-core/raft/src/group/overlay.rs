@@ -19,9 +19,9 @@ use std::{
 };
 
 use covey_cluster_logic::{
-    balancer::Queue,
     cluster_state::{ApplyResponse, ClusterState, Overlay, Proposal, ProposalEntry},
     schedules::AloneRule,
+    tasks::Queue,
 };
 use covey_os::{clock, task::Task, timer};
 use covey_types::{ClusterId, NodeId};

@@ -20,7 +20,7 @@ use tokio::{sync::watch, time::Instant};
 use super::{RaftGroup, copies::matched_index, leader_of, overlay::PeerLoss};
 use crate::{
     packet::{RaftRequest, RaftResponse},
-    state::LogEnd,
+    state_machine::LogEnd,
     types::{Metrics, RaftId, RaftNode},
 };
 

@@ -11,8 +11,8 @@ use covey_types::NodeId;
 use super::{CLUSTER, id};
 use crate::{
     RaftTransport,
-    calls::{RaftCallError, RaftCalls},
     packet::{RaftPacket, RaftRequest, RaftResponse},
+    peer_client::{RaftCallError, RaftCalls},
 };
 
 /// A response that arrives after a restart of the caller is not matched with a request of the new

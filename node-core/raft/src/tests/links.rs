@@ -18,10 +18,10 @@ use openraft::{
 use super::{CLUSTER, id};
 use crate::{
     RaftTransport,
-    calls::RaftCalls,
     disk::{CommitTarget, LoadedLog, LogDisk, LogJob},
     network::{RECENT_ACK_WINDOW, RaftLinks, RaftPeer},
     packet::{RaftPacket, RaftResponse},
+    peer_client::RaftCalls,
     types::{LogEntry, LogId, RaftNode, Types, Vote},
 };
 

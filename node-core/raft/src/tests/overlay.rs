@@ -1,8 +1,8 @@
 //! Jobs on the survivor of two members.
 
 use covey_cluster_logic::{
-    balancer::{NewTask, TaskCommand},
     cluster_state::{ApplyResponse, ClusterState},
+    tasks::{NewTask, TaskCommand},
 };
 use covey_types::job::JobSpec;
 

@@ -21,7 +21,7 @@ use crate::{
     ConsensusError,
     disk::{LoadedLog, LogDisk, LogWrite},
     log::RaftLog,
-    state::StateMachine,
+    state_machine::StateMachine,
     types::{LogEntry, LogId, RaftId, SnapshotMeta, Types, Vote},
 };
 

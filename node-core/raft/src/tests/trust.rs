@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use covey_cluster_logic::{
-    balancer::{
+    cluster_state::{ApplyResponse, Proposal, ProposalEntry},
+    coordination::{CoordinationCommand, CoordinationResponse},
+    market::{self, Party, ledger},
+    sessions::{self, ParticipantAnswer, ParticipantResponse, Session, SessionPlan},
+    tasks::{
         AttemptEnd, Pay, Price, Queue, Settlement, StrategyKind, TaskAssignment, TaskCommand,
         TaskResponse, TaskValue,
     },
-    cluster_state::{ApplyResponse, Proposal, ProposalEntry},
-    coordination::{CoordinationCommand, CoordinationResponse},
-    economics::{self, Party, ledger},
-    sessions::{self, ParticipantAnswer, ParticipantResponse, Session, SessionPlan},
 };
 use covey_types::{Credits, Epoch, Name, account::Account, certificate::Role};
 
@@ -55,13 +55,12 @@ async fn member_reports_only_on_its_own_agents_and_work() {
     let spend = || -> Proposal {
         let from = party();
         let to = to.clone();
-        economics::EconomicsCommand::from(ledger::LedgerCommand::Transfer { from, to, amount })
-            .into()
+        market::EconomicsCommand::from(ledger::LedgerCommand::Transfer { from, to, amount }).into()
     };
     let close_account = || -> Proposal {
         let agent = name(&format!("on-{victim}"));
         let owner = id(impostor);
-        economics::EconomicsCommand::Close { agent, owner }.into()
+        market::EconomicsCommand::Close { agent, owner }.into()
     };
 
     // The leader is asked directly. A member would retry these until its deadline, which may pass
@@ -147,7 +146,7 @@ async fn paid_task_is_assigned_only_to_the_node_that_runs_the_agent() {
     }
     let strategy = Some(StrategyKind::Auction);
     let setup_proposals: [Proposal; 3] = [
-        economics::EconomicsCommand::from(issue).into(),
+        market::EconomicsCommand::from(issue).into(),
         TaskCommand::SetStrategy { queue: None, strategy }.into(),
         TaskCommand::Submit(tasks).into(),
     ];

@@ -17,7 +17,7 @@ use crate::{
         exec::ExecEnvironment,
         lifecycle::ProgramStartError,
         program::exec::ExecProcess,
-        programs::{ProgramParts, Programs},
+        resources::{RunContext, RuntimeResources},
         table::InstanceLookup,
         workload::{NO_SERVICES, PreparedExec, Workload},
     },
@@ -116,13 +116,13 @@ struct ProgramExec {
 
 impl ProgramExec {
     /// Runs the command until its end, the end of the instance, or the end of its reader.
-    async fn run(self, programs: &Programs) -> Result<ExecOutput, ProgramStartError> {
+    async fn run(self, programs: &RuntimeResources) -> Result<ExecOutput, ProgramStartError> {
         let Self { agent, environment, mut current_environment, command, input, output } = self;
         let InstanceRuntime::Process(mailbox) = &agent.runtime else {
             return Err(io::Error::other("the agent has no program").into());
         };
         let ExecEnvironment { spec, log, secrets, .. } = &*environment;
-        let context = ProgramParts { instance: &agent.instance, spec, mailbox, log, secrets };
+        let context = RunContext { instance: &agent.instance, spec, mailbox, log, secrets };
 
         let mut process = ExecProcess::start(programs, context, &command, input, &output).await?;
         let instance_end = async { current_environment.wait_for(Option::is_none).await.is_ok() };

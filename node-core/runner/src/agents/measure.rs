@@ -2,14 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use covey_node_logic::monitor::Histogram;
+use covey_node_logic::metrics::Histogram;
 use covey_types::{
     Epoch, Name,
     agent::{AgentKind, ProjectHealth, ServiceStatus},
 };
 
 use super::Host;
-use crate::{job::JobMeasure, methods::MethodMeasure, runtime::instance::Instance};
+use crate::{job::JobMeasure, method_counters::MethodMeasure, runtime::instance::Instance};
 
 /// Metrics of one instance; `None` for values that cannot be measured.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -16,7 +16,7 @@ use covey_types::{
 use parking_lot::Mutex;
 
 use super::writer::{LogWriter, QueuedLine};
-use crate::mask::SecretMask;
+use crate::secret_mask::SecretMask;
 
 /// Log writer of one instance.
 #[derive(Clone, Debug)]

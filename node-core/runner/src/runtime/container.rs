@@ -44,7 +44,7 @@ use tokio::time::{self, Instant, timeout};
 
 use self::engine::{ContainerState, Engine, EngineError};
 pub(crate) use self::image::{ImageSource, locate_image};
-use super::programs::Programs;
+use super::resources::RuntimeResources;
 use crate::log::InstanceLog;
 
 /// Number of `SIGKILL` in a container.
@@ -180,7 +180,7 @@ impl InstanceContainer {
 
     /// Kills the container, if it runs. Returns its name if the engine has not confirmed the end by
     /// `deadline`; the container then stays registered with the guard.
-    async fn end(self, programs: &Programs, deadline: Instant) -> Option<String> {
+    async fn end(self, programs: &RuntimeResources, deadline: Instant) -> Option<String> {
         if let Err(error) = self.engine.end(&self.name, deadline).await {
             tracing::warn!(%error, "the container may still run");
             return Some(self.name);

@@ -34,7 +34,7 @@ use super::{
     instance::Instance,
     lifecycle::{TerminateOrder, ended_by},
     process::tree,
-    programs::ProgramParts,
+    resources::RunContext,
 };
 use crate::{event::HostEvent, log::InstanceLog, node_api::FetchError};
 
@@ -97,7 +97,7 @@ impl InstanceFolder {
     pub(crate) async fn prepare(
         &self,
         host: &HostInner,
-        context: ProgramParts<'_>,
+        context: RunContext<'_>,
         orders: &mut mpsc::Receiver<TerminateOrder>,
     ) -> Result<(), ExitReason> {
         let name = &context.instance.name;

@@ -14,7 +14,7 @@ mod links;
 mod loading;
 mod places;
 mod replacement;
-mod shedding;
+mod snapshot_eviction;
 mod snapshots;
 mod unsaved;
 

@@ -29,7 +29,7 @@ pub(crate) struct HostInner {
     pub(crate) ended: Notify,
     /// Network in which the containers of this node reach it; `None` before the first one starts.
     pub(crate) container_networks: watch::Sender<ContainerNetworks>,
-    pub(crate) programs: super::programs::Programs,
+    pub(crate) programs: super::resources::RuntimeResources,
 }
 
 impl HostInner {

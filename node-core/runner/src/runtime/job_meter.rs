@@ -8,7 +8,7 @@ use std::{
 use covey_types::Name;
 use parking_lot::Mutex;
 
-use super::memory;
+use super::usage;
 use crate::job::JobMeasure;
 
 /// Measures the process groups of jobs.
@@ -40,7 +40,7 @@ impl JobMeter {
     /// Returns the usage since the previous call. Blocks to read the process table while jobs run.
     pub(crate) fn measure(&self) -> BTreeMap<Name, JobMeasure> {
         let groups: BTreeSet<i32> = self.0.lock().running.keys().copied().collect();
-        let usages = if groups.is_empty() { None } else { memory::group_usage(&groups).ok() };
+        let usages = if groups.is_empty() { None } else { usage::group_usage(&groups).ok() };
         let mut jobs = self.0.lock();
         for (group, usage) in usages.into_iter().flatten() {
             jobs.count(group, usage.cpu, Some(usage.kib));
@@ -78,7 +78,7 @@ impl Drop for MeteredJob<'_> {
 #[cfg(target_os = "linux")]
 fn cpu_of_process(process: i32) -> Option<Duration> {
     let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
-    crate::sampler::proc::cpu_in_stat(&stat)
+    crate::machine_load::proc::cpu_in_stat(&stat)
 }
 
 #[cfg(windows)]

@@ -16,7 +16,7 @@ use super::{
     lifecycle::TerminateOrder,
     process::tree,
     program::{files, run},
-    programs::{ProgramParts, Programs},
+    resources::{RunContext, RuntimeResources},
     stack_table::StackTable,
 };
 use crate::{config::HostConfig, container_network::ContainerNetworks, log::InstanceLog};
@@ -27,14 +27,14 @@ pub(crate) fn start_programs(
     config: HostConfig,
     container_networks: watch::Sender<ContainerNetworks>,
     tasks: &TaskSet,
-) -> Programs {
+) -> RuntimeResources {
     // The shell takes seconds, for which a running node must not block.
     #[cfg(target_os = "macos")]
     crate::login_shell::search_path();
     // The port of the last run may belong to another user by now, who must get no token.
     let _missing = fs::remove_file(HostConfig::address_file(&config.home));
     #[cfg(target_os = "linux")]
-    crate::guard::daemons::kill_orphans_below(&config.data_dir);
+    crate::process_guard::daemons::kill_orphans_below(&config.data_dir);
     tree::resume_below(&config.data_dir);
 
     let stacks = Arc::new(StackTable::load(&config.home.join("running")));
@@ -42,7 +42,7 @@ pub(crate) fn start_programs(
     let ended = Arc::new(EndedInstances::new(stacks));
     let proxy = ProxyContainer::new(config.node, config.guard.clone(), Arc::clone(&ended));
     let proxy = proxy.map(|proxy| -> Box<dyn ProxySource> { Box::new(proxy) });
-    let programs = Programs::start(
+    let programs = RuntimeResources::start(
         config,
         Arc::clone(&ended),
         proxy,
@@ -62,7 +62,7 @@ pub(crate) fn start_programs(
 pub(crate) async fn run_process(
     host: &HostInner,
     agent: &RunningAgent,
-    context: ProgramParts<'_>,
+    context: RunContext<'_>,
     orders: &mut mpsc::Receiver<TerminateOrder>,
     started: impl FnMut() + Send,
 ) -> (ExitReason, bool) {
@@ -120,7 +120,7 @@ pub(crate) async fn run_process(
 async fn prepare(
     host: &HostInner,
     agent: &RunningAgent,
-    context: ProgramParts<'_>,
+    context: RunContext<'_>,
     orders: &mut mpsc::Receiver<TerminateOrder>,
 ) -> Result<Option<DataStart>, ExitReason> {
     let (stacks, name) = (&host.programs.stacks, &context.spec.name);
@@ -138,7 +138,7 @@ async fn prepare(
 }
 
 /// Stops the containers that an instance has not taken over before its end.
-async fn stop_unless_detaching(host: &HostInner, context: ProgramParts<'_>) {
+async fn stop_unless_detaching(host: &HostInner, context: RunContext<'_>) {
     if !context.instance.is_detaching() {
         let _tried_again = Box::pin(detached::stop(host, &context.spec.name)).await;
     }

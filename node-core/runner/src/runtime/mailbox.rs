@@ -19,7 +19,7 @@ use tokio::{
 
 use super::{
     instance::{Instance, MailboxSlot},
-    message,
+    json_rpc,
 };
 use crate::{
     call::{LocalCall, LocalCallError},
@@ -120,7 +120,7 @@ impl Mailbox {
             receiver: Some(receiver),
             open: false,
             queue: MessageQueue::new(limits.concurrency),
-            last_id: message::INITIALIZE,
+            last_id: json_rpc::INITIALIZE,
             in_progress: BTreeMap::new(),
             unmatched: UnmatchedAnswers::default(),
             oldest_since: Instant::now(),
@@ -133,7 +133,7 @@ impl Mailbox {
         instance: &Arc<Instance>,
         call: &LocalCall,
     ) -> Result<PendingAnswer, LocalCallError> {
-        let line = message::begin_call(call);
+        let line = json_rpc::begin_call(call);
         let slot = instance.reserve_slot().ok_or(LocalCallError::Busy)?;
         let (reply, result) = oneshot::channel();
         let slot = Some(slot);
@@ -150,7 +150,7 @@ impl Mailbox {
         instance: &Arc<Instance>,
         call: &LocalCall,
     ) -> Result<(), LocalCallError> {
-        let bytes = message::finish_notice(message::begin_call(call));
+        let bytes = json_rpc::finish_notice(json_rpc::begin_call(call));
         let slot = instance.reserve_slot().ok_or(LocalCallError::Busy)?;
         let notice = QueuedMessage::Notice(InputLine { bytes, slot: Some(slot) });
         self.queue(call.priority, false, notice).map(drop)
@@ -183,20 +183,20 @@ impl Mailbox {
 
     /// Requests the state of the program.
     pub(crate) async fn snapshot(&self) -> Result<AgentState, String> {
-        let state = self.request(message::SNAPSHOT, &[]).await?;
+        let state = self.request(json_rpc::SNAPSHOT, &[]).await?;
         Ok(Vec::from(state).into())
     }
 
     /// Restores a state in the program.
     pub(crate) async fn restore(&self, state: &AgentState) -> Result<(), String> {
         let params = [br#"{"state":"#, &*state.0, b"}"].concat();
-        self.request(message::RESTORE, &params).await.map(drop)
+        self.request(json_rpc::RESTORE, &params).await.map(drop)
     }
 
     /// Offers the program the state of a duplicate instance that lost the agent's name.
     pub(crate) fn merge(&self, state: &AgentState) -> Result<PendingMerge, LocalCallError> {
         let params = [br#"{"state":"#, &*state.0, b"}"].concat();
-        self.enqueue_priority(message::MERGE, &params)
+        self.enqueue_priority(json_rpc::MERGE, &params)
     }
 
     /// Sends a request of the host; the timeout of a message applies.
@@ -216,7 +216,7 @@ impl Mailbox {
     ) -> Result<PendingMerge, LocalCallError> {
         let (reply, response) = oneshot::channel();
         let waiter = MailboxWaiter { reply, slot: None, begun: None, trace: None };
-        let request = QueuedMessage::Call(message::begin(method, params), waiter);
+        let request = QueuedMessage::Call(json_rpc::begin(method, params), waiter);
         self.queue(TaskPriority::High, true, request)?;
         Ok(response)
     }
@@ -396,7 +396,7 @@ impl MailboxState {
                     }
                     self.last_id += 1;
                     self.in_progress.insert(self.last_id, waiter);
-                    InputLine { bytes: message::finish(line, self.last_id), slot: None }
+                    InputLine { bytes: json_rpc::finish(line, self.last_id), slot: None }
                 }
             };
             let _there_is_room = lines.try_send(line);

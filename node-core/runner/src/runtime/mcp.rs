@@ -31,9 +31,9 @@ use self::{
 };
 use super::{
     instance::Instance,
+    json_rpc::{self, ProgramMessage},
     lines::Lines,
     mailbox::Mailbox,
-    message::{self, ProgramMessage},
 };
 use crate::{
     call::{LocalCall, LocalCallError},
@@ -150,7 +150,7 @@ async fn serve_client(
 ) -> io::Result<()> {
     let (reader, mut writer) = split(client);
     let mut notices = server.notices.subscribe();
-    writer.write_all(&message::answer("0", server.describe(instance).await)).await?;
+    writer.write_all(&json_rpc::answer("0", server.describe(instance).await)).await?;
     let mut lines = Lines::new(reader, MAX_MESSAGE_LEN);
     let line = {
         let mut next = pin!(lines.next());
@@ -165,7 +165,7 @@ async fn serve_client(
         }
     };
     let Some(line) = line else { return Ok(()) };
-    let ProgramMessage::Request { id, method, params } = message::parse(&line) else {
+    let ProgramMessage::Request { id, method, params } = json_rpc::parse(&line) else {
         return Ok(());
     };
     if instance.is_stopping() {
@@ -189,14 +189,14 @@ async fn serve_client(
         // and retries the request if that is safe.
         return Ok(());
     }
-    writer.write_all(&message::answer(&id, response)).await?;
+    writer.write_all(&json_rpc::answer(&id, response)).await?;
     writer.shutdown().await
 }
 
 /// Tells a client that its request did not reach the server and may be repeated, and closes the
 /// connection.
 async fn refuse(client: &mut (impl AsyncWrite + Unpin)) -> io::Result<()> {
-    client.write_all(&message::answer("null", Err(failure("the server is stopping")))).await?;
+    client.write_all(&json_rpc::answer("null", Err(failure("the server is stopping")))).await?;
     client.shutdown().await
 }
 

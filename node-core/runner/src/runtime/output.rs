@@ -3,8 +3,8 @@
 use covey_types::agent::{LogLine, LogStream};
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 
-use super::message;
-use crate::{guard::NOT_STARTED, log::InstanceLog};
+use super::json_rpc;
+use crate::{log::InstanceLog, process_guard::NOT_STARTED};
 
 /// Buffer size of one read, in bytes.
 const READ_SIZE: usize = 8 << 10;
@@ -41,7 +41,7 @@ impl UnfinishedLine {
                     let text = self.text();
                     // If the guard could not execute the program, it prints a JSON message. Only
                     // the error text of that message is logged.
-                    let error = text.contains(NOT_STARTED).then(|| message::start_error(&text));
+                    let error = text.contains(NOT_STARTED).then(|| json_rpc::start_error(&text));
                     log.write(self.stream, error.flatten().unwrap_or(text));
                     *self = Self::new(self.stream);
                 }

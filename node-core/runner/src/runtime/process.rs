@@ -1,6 +1,6 @@
 //! Processes of the operating system.
 //!
-//! [`spawner`] starts a program through the [guard](crate::guard), and [`tree`] is the interface to
+//! [`spawner`] starts a program through the [guard](crate::process_guard), and [`tree`] is the interface to
 //! all its processes. The folder `windows` has the same modules for Windows, where a job object
 //! replaces both the process group and the guard.
 

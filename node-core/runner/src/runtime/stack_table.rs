@@ -21,7 +21,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::{sync::watch, task::spawn_blocking};
 
-use crate::guard::watchdog::Renewal;
+use crate::process_guard::stack_watchdog::Renewal;
 
 /// File with the record, in the folder of a stack.
 const RECORD: &str = "record.json";

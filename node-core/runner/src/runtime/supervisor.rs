@@ -10,8 +10,8 @@ use tokio::{
 
 use super::{
     lifecycle::{Signal, TerminateOrder},
-    programs::ProgramParts,
-    starting::ProgramStart,
+    resources::RunContext,
+    start_timeout::ProgramStart,
 };
 use crate::log::InstanceLog;
 
@@ -55,7 +55,7 @@ impl Supervisor {
     /// program exits. Calls `started` once the program has started.
     pub(crate) async fn follow(
         &mut self,
-        context: ProgramParts<'_>,
+        context: RunContext<'_>,
         orders: &mut mpsc::Receiver<TerminateOrder>,
         started: &mut (impl FnMut() + Send),
         ended: impl Future<Output = ()> + Send,
@@ -161,7 +161,7 @@ pub(crate) fn classify_early_exit(reason: ExitReason, log: &InstanceLog) -> Exit
 }
 
 /// Describes a program that did not start in time, and the remedies.
-fn describe_timeout(context: ProgramParts<'_>) -> String {
+fn describe_timeout(context: RunContext<'_>) -> String {
     let limit = Duration::from_millis(context.instance.limits.start_ms);
     if !context.spec.reads_input() {
         let address = match context.spec.runtime {

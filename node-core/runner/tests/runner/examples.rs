@@ -1,6 +1,6 @@
 //! The example agents, run unchanged.
 
-use covey_cluster_logic::economics::auction::commitment;
+use covey_cluster_logic::market::auction::commitment;
 use covey_types::agent::{AgentSpec, ExitReason};
 
 use crate::support::{WAIT_TIMEOUT, World};

@@ -5,7 +5,7 @@ mod recovery;
 mod same_version;
 #[cfg(test)]
 mod tests;
-mod way_back;
+mod undo_snapshots;
 mod writer;
 
 use std::{
@@ -17,7 +17,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::{
     edits::{CrashWindow, OutsideEdits},
-    way_back::BeforeUpdate,
+    undo_snapshots::BeforeUpdate,
 };
 use crate::{
     DurationExt as _,

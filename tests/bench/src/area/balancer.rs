@@ -13,7 +13,7 @@ use std::{
 };
 
 use covey_cluster::worker;
-use covey_cluster_logic::balancer::{
+use covey_cluster_logic::tasks::{
     AgentWorker, Bid, LoadLimits, NewTask, Pool, QueueError, RandomSource, StrategyKind,
     TaskPayload, TaskPhase,
 };

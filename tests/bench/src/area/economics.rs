@@ -9,7 +9,7 @@
 
 use std::time::Instant;
 
-use covey_cluster_logic::economics::{
+use covey_cluster_logic::market::{
     Economics, EconomicsCommand, EconomicsResponse, Party, ProposalOrigin,
     auction::{self, AuctionOffer, AuctionPhase, AuctionQualification, AuctionTerms, commitment},
     ledger,

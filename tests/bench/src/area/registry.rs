@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use covey_node::NodeHandle;
 use covey_node_logic::{
     Command,
-    registry::{NameQuery, NameTerm},
+    name_registry::{NameQuery, NameTerm},
 };
 use covey_types::Name;
 

@@ -2,7 +2,7 @@
 
 use covey_node_logic::{
     message::{LobbyAnswer, LobbyRequest, Message, Publication},
-    monitor::MetricRecord,
+    metrics::MetricRecord,
     records::{
         LocalVariable, NodeRecord, NodeRecordKey, Profile, SharedKey, SharedValue, Snapshot,
     },

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use covey_node_logic::{
     Node,
-    registry::{ChangeKind, ChangeView, MemberView, NameQuery},
+    name_registry::{ChangeKind, ChangeView, MemberView, NameQuery},
 };
 use covey_types::{Epoch, Name, NodeId, agent::AgentPhase};
 

@@ -17,7 +17,7 @@ use covey_cluster_logic::{
         CoordinationResult,
     },
 };
-use covey_node_logic::{Input, registry::Registry};
+use covey_node_logic::{Input, name_registry::Registry};
 use covey_types::{
     Epoch, Instant, Name, NodeId, Ticket, Wall,
     agent::ExitReason,

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_node_logic::{Command, registry::NameCommand};
+use covey_node_logic::{Command, name_registry::NameCommand};
 use covey_types::{
     Name,
     agent::{AgentLimits, AgentSpec, Builtin, RestartPolicy, RestartRule, Runtime},

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, ffi::OsStr, path::Path};
 
-use covey_cluster_logic::balancer::JobView;
+use covey_cluster_logic::tasks::JobView;
 use covey_node::work::maps::{Downloads, FetchPattern, MapCommand};
 use covey_runner::JobStream;
 use indicatif::{ProgressBar, ProgressStyle};

@@ -7,13 +7,13 @@ use covey_types::{
 };
 
 use crate::{
-    balancer::{
-        AttemptEnd, JobClass, NewTask, OverlayTasks, Settlement, TaskAssignment, TaskCommand,
-        TaskPhase, TaskValue,
-    },
     cluster_state::{ApplyResult, ClusterState, Overlay, Proposal, ProposalEntry},
     coordination::CoordinationCommand,
     schedules::{AloneRule, MissedRule, OverlapRule, RunState, ScheduleCommand, SchedulePlan},
+    tasks::{
+        AttemptEnd, JobClass, NewTask, OverlayTasks, Settlement, TaskAssignment, TaskCommand,
+        TaskPhase, TaskValue,
+    },
 };
 
 const VOTER: NodeId = NodeId([1; 32]);

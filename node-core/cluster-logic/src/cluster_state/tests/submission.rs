@@ -8,9 +8,9 @@ use covey_types::{
 
 use super::{KeyedResponses, Log, ONE, TWO, name};
 use crate::{
-    balancer::{NewTask, TaskCommand, TaskPayload, Tasks},
     cluster_state::{ApplyError, ApplyResponse, KeyError, ProposalEntry},
     request_key::{IdempotencyKey, RequestKey},
+    tasks::{NewTask, TaskCommand, TaskPayload, Tasks},
 };
 
 /// Regression: keys were evicted with their tasks, so a retry after ten thousand tasks ran again.

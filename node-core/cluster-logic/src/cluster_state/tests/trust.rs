@@ -10,10 +10,10 @@ use covey_types::{
 
 use super::{ONE, TWO, name, submission::task};
 use crate::{
-    balancer::{self, NewTask, Pay, Price, TaskAssignment},
     cluster_state::{Assertion, ClusterState, Proposal, ProposalEntry},
-    economics::{self, Party, auction, ledger},
+    market::{self, Party, auction, ledger},
     sessions,
+    tasks::{self, NewTask, Pay, Price, TaskAssignment},
 };
 
 /// Regression: a worker spent the credits of an agent on another node, by claiming a later
@@ -37,7 +37,7 @@ fn request_for_an_agent_asserts_that_it_runs_on_the_sender() {
             auction: 1,
             offers: vec![(Party::Owner, bid.clone()), (party(), bid)],
         }),
-        balancer::TaskCommand::Submit(vec![task(), NewTask { pay, ..task() }]).into(),
+        tasks::TaskCommand::Submit(vec![task(), NewTask { pay, ..task() }]).into(),
         sessions::SessionCommand::Answer {
             session: 1,
             round: None,
@@ -78,7 +78,7 @@ fn node_that_is_paid_for_a_task_runs_the_agent_that_is_chosen() {
     };
     let choices = vec![choice("a", Some(TWO)), choice("b", None)];
 
-    let request: Proposal = balancer::TaskCommand::Assign { choices, max_in_flight: 1 }.into();
+    let request: Proposal = tasks::TaskCommand::Assign { choices, max_in_flight: 1 }.into();
 
     assert_eq!(request.hosts(ONE), [(name("a"), TWO)].into());
 }
@@ -90,14 +90,14 @@ fn only_the_node_of_a_job_reports_its_end_besides_the_steward() {
     let command = vec!["true".to_owned()];
     let job = NewTask::job(&JobSpec { command, ..JobSpec::default() }, TWO).unwrap();
     let choice = TaskAssignment { task: 1, attempt: 1, agent: node.clone(), price: None };
-    let assign = balancer::TaskCommand::Assign { choices: vec![choice], max_in_flight: 0 };
-    for task_command in [balancer::TaskCommand::Submit(vec![job]), assign] {
+    let assign = tasks::TaskCommand::Assign { choices: vec![choice], max_in_flight: 0 };
+    for task_command in [tasks::TaskCommand::Submit(vec![job]), assign] {
         state.apply(ProposalEntry::new(TWO, Wall(7), task_command)).unwrap();
     }
-    let end = balancer::AttemptEnd::Lost { reason: "killed".to_owned() };
-    let end = balancer::Settlement { task: 1, attempt: 1, agent: node, end };
+    let end = tasks::AttemptEnd::Lost { reason: "killed".to_owned() };
+    let end = tasks::Settlement { task: 1, attempt: 1, agent: node, end };
 
-    let report = Proposal::from(balancer::TaskCommand::Settle(vec![end]));
+    let report = Proposal::from(tasks::TaskCommand::Settle(vec![end]));
 
     assert!(report.steward_keys(ONE, &state).is_empty());
     assert_eq!(report.steward_keys(TWO, &state).len(), 1);
@@ -109,13 +109,13 @@ fn only_the_node_of_a_job_reports_its_end_besides_the_steward() {
 fn closing_an_account_asserts_the_owner_of_the_agent() {
     let agent = name("planner");
     let owner = TWO;
-    let close = economics::EconomicsCommand::Close { agent: agent.clone(), owner };
+    let close = market::EconomicsCommand::Close { agent: agent.clone(), owner };
 
     let assertion = Assertion::Owned { agent, owner };
     assert_eq!(Proposal::Economics(close).assertion(), Some(assertion));
 }
 
-fn economics(command: impl Into<economics::EconomicsCommand>) -> Proposal {
+fn economics(command: impl Into<market::EconomicsCommand>) -> Proposal {
     Proposal::Economics(command.into())
 }
 

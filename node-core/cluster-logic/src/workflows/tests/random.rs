@@ -7,11 +7,11 @@ use serde_json::json;
 
 use super::{Log, OWNER, job, name, start};
 use crate::{
-    balancer::{
+    cluster_state::{Proposal, ProposalEntry},
+    tasks::{
         AttemptEnd, NewTask, RandomSource, Settlement, Task, TaskAssignment, TaskCommand,
         TaskState, TaskValue,
     },
-    cluster_state::{Proposal, ProposalEntry},
     workflows::{StepPlan, StepState, WorkflowCommand, WorkflowPhase},
 };
 

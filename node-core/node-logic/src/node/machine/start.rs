@@ -16,17 +16,17 @@ use ed25519_dalek::SigningKey;
 use super::local_view;
 use crate::{
     crdt::CrdtState,
-    data::DataService,
+    data_folders::DataService,
     event_store::EventStore,
     gossip::{GossipState, signature::WriteVerifier},
     membership::{Membership, Roster},
     migration::Migration,
+    name_registry::Registry,
     node::{Node, Restore, joining::ImportedAgents},
     outbox::{Outbox, StoreRecord},
     pairing::Pairing,
     problems::{Deliveries, ProblemWatch},
     records::{Profile, SharedKey, SharedValue},
-    registry::Registry,
     secrets::Secrets,
     supervision::Supervision,
 };

@@ -12,7 +12,7 @@ use covey_types::{
 
 use super::data::name_of;
 use crate::{
-    monitor::AlertThresholds,
+    metrics::AlertThresholds,
     node::{Node, NodeView},
     problems::{ProblemKey, ProblemKind, ProblemView, ProblemWatch, Remedy, alerts},
     records::{Alert, AlertState, Breach, SharedKey, SharedValue},

@@ -7,7 +7,7 @@ use covey_types::{
 };
 
 use crate::{
-    data::{DataConflict, DataRisk, DataService, DataStatus, DataWait},
+    data_folders::{DataConflict, DataRisk, DataService, DataStatus, DataWait},
     node::{Node, NodeView},
     problems::{DataAtStake, Operation, ProblemKind, ProblemView, Remedy},
     records::SharedKey,

@@ -8,7 +8,7 @@ use covey_types::{
 
 use super::thresholds::is_symptom;
 use crate::{
-    monitor::AlertThresholds,
+    metrics::AlertThresholds,
     node::{AgentHealth, Node},
     problems::{ProblemKey, ProblemKind, ProblemView, rule_title},
     records::{Breach, PeerState},

@@ -1,6 +1,6 @@
 //! Nodes that may run a job.
 
-use covey_cluster_logic::balancer::NewTask;
+use covey_cluster_logic::tasks::NewTask;
 use covey_types::{
     agent::{Confinement, ProgramPolicy},
     job::JobSpec,

@@ -11,7 +11,7 @@ use super::{
     scope::{self, AccessPath},
 };
 use crate::{
-    control::{ApiResult, Control, caller::Caller, core::unexpected},
+    control::{ApiResult, Control, caller::Caller, dispatch::unexpected},
     handle::ScopedValueKind,
 };
 

@@ -20,7 +20,7 @@ use super::{
     scope::{self, AccessPath},
 };
 use crate::{
-    control::{ApiResult, ErrorCode, caller::Caller, core::unexpected},
+    control::{ApiResult, ErrorCode, caller::Caller, dispatch::unexpected},
     handle::ScopedValueKind,
 };
 

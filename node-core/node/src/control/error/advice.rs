@@ -1,29 +1,29 @@
 //! Remedies for rejected proposals and for failed wake-up signals.
 
 use covey_cluster_logic::{
-    balancer::TaskError,
+    call_limits::{GuardError, Shortage},
     coordination::CoordinationError,
-    economics::{self, auction, ledger, reservation::ReservationError},
-    guard::{GuardError, Shortage},
+    market::{self, auction, ledger, reservation::ReservationError},
     questions::QuestionError,
     schedules::ScheduleError,
     sessions::SessionError,
     settings::SettingsError,
+    tasks::TaskError,
     workflows::WorkflowError,
 };
 
-use crate::serve::wake::WakeError;
+use crate::serve::wake_on_lan::WakeError;
 
 /// Returns the remedy for an error of the ledger, an auction or a reservation.
-pub(super) fn market(error: &economics::EconomicsError) -> &'static str {
+pub(super) fn market(error: &market::EconomicsError) -> &'static str {
     use auction::AuctionError as Auction;
     let error = match error {
-        economics::EconomicsError::Ledger(error)
-        | economics::EconomicsError::Auction(Auction::Ledger(error)) => {
+        market::EconomicsError::Ledger(error)
+        | market::EconomicsError::Auction(Auction::Ledger(error)) => {
             return ledger_remedy(error);
         }
-        economics::EconomicsError::Auction(error) => error,
-        economics::EconomicsError::Reservation(error) => return reservation_remedy(error),
+        market::EconomicsError::Auction(error) => error,
+        market::EconomicsError::Reservation(error) => return reservation_remedy(error),
     };
     match error {
         Auction::Ledger(error) => ledger_remedy(error),

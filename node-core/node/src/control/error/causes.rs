@@ -4,15 +4,15 @@ use std::io;
 
 use covey_blobs::ContentError;
 use covey_cluster_logic::{
-    balancer::TaskError,
+    call_limits::{GuardError, QuotaError},
     cluster_state::{ApplyError, KeyError},
     coordination::CoordinationError,
-    economics::EconomicsError,
-    guard::{GuardError, QuotaError},
+    market::EconomicsError,
     questions::QuestionError,
     schedules::ScheduleError,
     sessions::SessionError,
     settings::SettingsError,
+    tasks::TaskError,
     workflows::WorkflowError,
 };
 use covey_database::EventReadError;
@@ -22,10 +22,10 @@ use covey_types::{agent::SpecError, certificate::Role, event::ReportError};
 
 use super::{ApiError, ErrorCode};
 use crate::{
-    archive::ArchiveError,
     base::requests::AskError,
-    content::ContentFetchError,
+    blob_transfer::ContentFetchError,
     decide::market::MarketError,
+    former_cluster::ArchiveError,
     handle::{ChangeError, DialAddressError, ReplayError},
     rpc::AgentCallError,
     settings::LocalSettingsError,

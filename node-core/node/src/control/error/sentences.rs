@@ -1,6 +1,6 @@
 //! Sentences that explain errors to people.
 
-use covey_cluster_logic::balancer::TaskError;
+use covey_cluster_logic::tasks::TaskError;
 use covey_node_logic::message::Refusal;
 use covey_types::{Name, certificate::Role};
 

@@ -5,7 +5,7 @@ use covey_types::DurationExt as _;
 use tokio::time::{Instant, timeout_at};
 
 use super::{EventQuery, EventStatistics, EventView, EventsFollowed, FollowEvents, check_limit};
-use crate::control::{ApiResult, Control, ErrorCode, GetEventStatistics, core::wait_time};
+use crate::control::{ApiResult, Control, ErrorCode, GetEventStatistics, dispatch::wait_time};
 
 impl EventQuery {
     /// Converts the query for the store.

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, time::Duration};
 
-use covey_cluster_logic::economics::{
+use covey_cluster_logic::market::{
     Economics, EconomicsError, EconomicsResponse,
     auction::{
         AuctionCommand, AuctionError, AuctionKindView, AuctionOffer, AuctionPhase,
@@ -17,7 +17,7 @@ use crate::{
     control::{
         ApiResult, ErrorCode, ListAuctionKinds,
         caller::Caller,
-        core::{freshness, key, unexpected},
+        dispatch::{freshness, key, unexpected},
     },
     decide::market::{BidOpening, TradingParty},
 };

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use covey_cluster_logic::{
     cluster_state::ClusterState,
-    economics::{
+    market::{
         Economics, EconomicsCommand, EconomicsResponse,
         ledger::{
             AccountView, CostView, CreditHoldView, LedgerAudit, LedgerCommand, LedgerResponse,
@@ -21,7 +21,7 @@ use ts_rs::TS;
 use crate::control::{
     ApiResult, AuditLedger, Control, ListHolds,
     caller::Caller,
-    core::{freshness, key, unexpected},
+    dispatch::{freshness, key, unexpected},
 };
 
 /// Lists the accounts with their balances.

@@ -6,7 +6,7 @@ use chrono::{DateTime, NaiveDateTime, NaiveTime, TimeZone as _};
 use chrono_tz::Tz;
 use covey_cluster_logic::{
     cluster_state::ApplyError,
-    economics::{
+    market::{
         Economics, EconomicsError, EconomicsResponse,
         allowance::{AllowanceCommand, AllowanceView},
         auction::AuctionView,
@@ -30,7 +30,7 @@ pub use crate::serve::reservations::format_local_time;
 use crate::{
     control::{
         ApiResult, Control, ErrorCode,
-        core::{freshness, unexpected},
+        dispatch::{freshness, unexpected},
         requests::requests_with,
     },
     serve::reservations::{active_reservations, describe, held_by_other, local_zone, target_name},

@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use covey_node_logic::registry::NameCommand;
+use covey_node_logic::name_registry::NameCommand;
 use covey_types::Name;
 use serde::{Deserialize, Serialize};
 use serde_json::json;

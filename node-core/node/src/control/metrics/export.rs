@@ -1,6 +1,6 @@
 //! Exports metrics as text for other programs.
 
-use covey_node_logic::monitor::{Metric, MetricKind, MetricRecord, Point};
+use covey_node_logic::metrics::{Metric, MetricKind, MetricRecord, Point};
 use covey_os::clock;
 use covey_types::{
     NodeId, Wall,
@@ -13,7 +13,7 @@ use ts_rs::TS;
 use super::{
     ApiResult, Control, HistoryRequest, history, select_metrics, series::peak_time, window,
 };
-use crate::{base::csv, observe::monitor::SeriesSources};
+use crate::{base::csv, observe::metrics::SeriesSources};
 
 /// Exports the metrics of every member.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]

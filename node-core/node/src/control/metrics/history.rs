@@ -1,7 +1,7 @@
 //! Reads the histories of members: from the member itself, or else from the newest copy.
 
 use covey_node_logic::{
-    monitor::{Metric, MetricRecord},
+    metrics::{Metric, MetricRecord},
     node::{NodeState, NodeView},
 };
 use covey_types::{NodeId, Wall};
@@ -9,7 +9,7 @@ use futures::future::try_join_all;
 
 use super::{ApiResult, Control, ErrorCode};
 use crate::{
-    observe::monitor::{
+    observe::metrics::{
         MetricQuery, MetricResponse, MetricsWindow, SeriesQuery, SeriesSources, may_keep_copies,
     },
     rpc::NodeRpc,

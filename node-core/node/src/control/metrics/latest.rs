@@ -1,12 +1,12 @@
 //! Reads latest values and short averages of all metrics.
 
-use covey_node_logic::monitor::Metric;
+use covey_node_logic::metrics::Metric;
 use covey_types::{NodeId, alert::Subject};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiResult, Control, ErrorCode, live_members};
-use crate::observe::monitor::{MetricQuery, MetricResponse, MetricValue};
+use crate::observe::metrics::{MetricQuery, MetricResponse, MetricValue};
 
 /// Reads the latest value of every metric of every node and agent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]

@@ -2,14 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use covey_node_logic::monitor::{Metric, MetricRecord, MetricSource, narrow};
+use covey_node_logic::metrics::{Metric, MetricRecord, MetricSource, narrow};
 use covey_os::clock;
 use covey_types::{NodeId, Wall};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiResult, Control, HistoryRequest, MemberHistory, SeriesSum, SeriesView, window};
-use crate::observe::monitor::{MetricsWindow, SeriesSources};
+use crate::observe::metrics::{MetricsWindow, SeriesSources};
 
 /// Metrics from which the shares of workloads are computed.
 const WORKLOAD_METRICS: [Metric; 3] = [Metric::AgentCpu, Metric::AgentMemory, Metric::Memory];

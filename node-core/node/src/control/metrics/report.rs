@@ -1,13 +1,13 @@
 //! Metrics that agents report themselves.
 
-use covey_node_logic::monitor::Metric;
+use covey_node_logic::metrics::Metric;
 use covey_runner::AgentIdentity;
 use covey_types::{Name, alert::MetricSubject};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{ApiResult, ErrorCode};
-use crate::{control::caller::Caller, observe::monitor::TooManyMetrics};
+use crate::{control::caller::Caller, observe::metrics::TooManyMetrics};
 
 /// Reports the value of a metric of an agent's own. The newest value of a second counts, for a minute
 /// at most.

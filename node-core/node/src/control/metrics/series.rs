@@ -5,14 +5,14 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use covey_node_logic::monitor::{
+use covey_node_logic::metrics::{
     Metric, MetricKind, MetricRecord, MetricSource, Point, SourceSummary,
 };
 use covey_types::Wall;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::observe::monitor::MetricsWindow;
+use crate::observe::metrics::MetricsWindow;
 
 /// Time series with one value for each step; `null` marks steps without a measurement.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, TS)]

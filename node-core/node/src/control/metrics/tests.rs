@@ -2,12 +2,12 @@
 
 use std::cmp::Reverse;
 
-use covey_node_logic::monitor::{Histogram, Metric, MetricRecord, MetricSource, Sample};
+use covey_node_logic::metrics::{Histogram, Metric, MetricRecord, MetricSource, Sample};
 use covey_types::{Name, NodeId, Wall};
 use tempfile::TempDir;
 
 use super::{HistoryRequest, SeriesSum, WorkloadKind, load, window};
-use crate::observe::monitor::{
+use crate::observe::metrics::{
     MetricResponse, MetricStore, MetricsWindow, SeriesSources, replica_number,
 };
 

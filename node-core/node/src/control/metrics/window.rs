@@ -1,10 +1,10 @@
 //! Division of a requested time range into steps. A window is widened to whole steps.
 
-use covey_node_logic::monitor::Recorder;
+use covey_node_logic::metrics::Recorder;
 use covey_types::Wall;
 
 use super::{ApiResult, ErrorCode};
-use crate::observe::monitor::{MetricsWindow, RETAINED_DAYS, resolution_s};
+use crate::observe::metrics::{MetricsWindow, RETAINED_DAYS, resolution_s};
 
 /// Maximum span in seconds, which equals the retention of metrics.
 const MAX_SPAN_S: u32 = RETAINED_DAYS * 86_400;

@@ -1,10 +1,10 @@
 //! Commands about the distribution of tasks to agents.
 
-use covey_cluster_logic::balancer::{BalancerView, PreviewView, Queue, StrategyKind, Tasks};
+use covey_cluster_logic::tasks::{BalancerView, PreviewView, Queue, StrategyKind, Tasks};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::control::{ApiResult, Control, GetBalancer, core::up_to};
+use crate::control::{ApiResult, Control, GetBalancer, dispatch::up_to};
 
 /// Simulates the distribution of a burst of tasks.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]

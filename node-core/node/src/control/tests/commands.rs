@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use covey_cluster_logic::{
+    call_limits::{GuardError, Shortage},
     coordination::{CoordinationCommand, CoordinationError},
-    guard::{GuardError, Shortage},
     request_key::IdempotencyKey,
     settings::{SettingProblem, SettingsError},
 };

@@ -3,8 +3,8 @@
 use std::{collections::BTreeMap, time::Duration};
 
 use covey_node_logic::{
+    name_registry::{ChangeKind, ChangeView},
     node::NodeState,
-    registry::{ChangeKind, ChangeView},
 };
 use covey_types::{
     NodeId, Wall,

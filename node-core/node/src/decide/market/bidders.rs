@@ -10,7 +10,7 @@ mod round;
 
 use std::collections::BTreeMap;
 
-use covey_cluster_logic::economics::{Economics, auction::AuctionPhase};
+use covey_cluster_logic::market::{Economics, auction::AuctionPhase};
 use covey_os::task::reap;
 use covey_runner::Host;
 use tokio::task::{AbortHandle, JoinSet};

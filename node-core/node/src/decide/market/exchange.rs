@@ -2,7 +2,7 @@
 
 use covey_cluster_logic::{
     cluster_state::{ApplyResponse, ClusterState, StatePart},
-    economics::{
+    market::{
         Economics, EconomicsCommand, EconomicsResponse, Party,
         allowance::AllowanceCommand,
         auction::{self, AuctionOffer, OfferTaken},

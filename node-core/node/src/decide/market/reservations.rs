@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use covey_cluster_logic::{
     cluster_state::{ClusterState, StatePart},
-    economics::{
+    market::{
         EconomicsCommand,
         reservation::{ReservationCommand, ReservationTarget, ReservationView, Reservations},
     },

@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use covey_cluster_logic::{
     cluster_state::{ApplyError, Proposal, StatePart},
-    economics::{EconomicsCommand, EconomicsError, auction, ledger},
+    market::{EconomicsCommand, EconomicsError, auction, ledger},
 };
 use covey_raft::{Primitives, ProposeError};
 use covey_runner::Host;

@@ -28,9 +28,9 @@ use tokio::{
     time::{Instant, sleep, sleep_until, timeout_at},
 };
 
-use super::{follow::pause, model::ModelTurn, subject};
+use super::{launcher::pause, model::ModelTurn, subject};
 use crate::{
-    content::Content,
+    blob_transfer::Content,
     rpc::{AgentCallError, CallReply, NodeRpc, RpcCall},
     serve::{
         gateway::Gateway,

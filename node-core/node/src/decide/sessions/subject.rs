@@ -6,7 +6,7 @@ use covey_blobs::{ContentError, ContentStore, FileChunk};
 use covey_cluster_logic::sessions::StoredSubject;
 use covey_types::{ContentId, NodeId};
 
-use crate::content::{Content, ContentFetchError};
+use crate::blob_transfer::{Content, ContentFetchError};
 
 /// Reason why a stored subject cannot be read. Nothing changed.
 #[derive(Debug, thiserror::Error)]

@@ -1,6 +1,6 @@
 //! Reservations that their holder is about to lose.
 
-use covey_cluster_logic::economics::Economics;
+use covey_cluster_logic::market::Economics;
 use covey_node_logic::{
     Node,
     problems::{ProblemKind, ProblemView, Remedy},

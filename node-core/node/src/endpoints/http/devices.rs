@@ -16,7 +16,7 @@ use axum::{
 };
 use serde_json::{Value, json};
 
-use super::{MAX_BODY_LEN, guard, panel, socket};
+use super::{MAX_BODY_LEN, auth, panel, socket};
 use crate::{
     control::{
         ApiResult, Control, ErrorCode,
@@ -63,9 +63,9 @@ async fn admit(
 
 fn is_from_own_page(headers: &HeaderMap) -> bool {
     !headers.contains_key(header::ORIGIN)
-        || guard::single_header(headers, &header::ORIGIN)
+        || auth::single_header(headers, &header::ORIGIN)
             .and_then(|origin| origin.strip_prefix("https://"))
-            .zip(guard::single_header(headers, &header::HOST))
+            .zip(auth::single_header(headers, &header::HOST))
             .is_some_and(|(origin, host)| origin.eq_ignore_ascii_case(host))
 }
 
@@ -89,15 +89,15 @@ async fn until_revoked(
 
 /// Returns the bearer token, or for a WebSocket the protocol after `covey`.
 fn presented_key(headers: &HeaderMap) -> Option<&str> {
-    guard::bearer(headers).or_else(|| {
-        let protocols = guard::single_header(headers, &header::SEC_WEBSOCKET_PROTOCOL)?;
+    auth::bearer(headers).or_else(|| {
+        let protocols = auth::single_header(headers, &header::SEC_WEBSOCKET_PROTOCOL)?;
         protocols.strip_prefix("covey,").map(str::trim)
     })
 }
 
 /// Exchanges the pairing code, which is the bearer token of the request, for a key.
 async fn pair(State(control): State<Control>, headers: HeaderMap) -> ApiResult<Json<Value>> {
-    let code = guard::bearer(&headers).ok_or(ErrorCode::Unauthorized)?.to_owned();
+    let code = auth::bearer(&headers).ok_or(ErrorCode::Unauthorized)?.to_owned();
     let key = finish_pairing(control, code).await?;
     Ok(Json(json!({ "key": key })))
 }

@@ -12,7 +12,7 @@ use axum::{
     },
     response::Response,
 };
-use covey_cluster_logic::balancer::{JobView, Tasks};
+use covey_cluster_logic::tasks::{JobView, Tasks};
 use covey_raft::ProposeError;
 use futures::{
     SinkExt as _, StreamExt as _,

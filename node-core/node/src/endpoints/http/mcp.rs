@@ -33,7 +33,7 @@ use tokio::{
     time::timeout,
 };
 
-use super::{HttpContext, HttpState, MAX_BODY_LEN, guard, socket};
+use super::{HttpContext, HttpState, MAX_BODY_LEN, auth, socket};
 use crate::{
     control::{ApiResult, ErrorCode},
     endpoints::mcp::{ClusterServer, McpMessage, answer, lifecycle, stated_revision, status_of},
@@ -76,7 +76,7 @@ pub(super) async fn serve(
     body: Result<Bytes, BytesRejection>,
 ) -> Response {
     let keys = &shared.control.node.parts.mcp_keys;
-    let Some(key) = guard::bearer(&headers).and_then(|secret| keys.find(secret)) else {
+    let Some(key) = auth::bearer(&headers).and_then(|secret| keys.find(secret)) else {
         return (StatusCode::UNAUTHORIZED, NO_KEY).into_response();
     };
     let server = ClusterServer::new(shared.control.clone(), key.name.clone(), key.scope.clone());

@@ -18,7 +18,7 @@ use tokio::{
     time::sleep,
 };
 
-use super::{HttpState, guard};
+use super::{HttpState, auth};
 use crate::{
     base::json::to_json,
     control::{ApiResult, Control, ErrorCode, Frame, Viewport},
@@ -69,7 +69,7 @@ pub(super) async fn upgrade<F: Future<Output = ()> + Send + 'static>(
     max_message_len: usize,
     serve: impl FnOnce(Arc<HttpState>, WebSocket) -> F + Send + 'static,
 ) -> ApiResult<Response> {
-    guard::require_user(&authenticate(&shared, request.headers())?)?;
+    auth::require_user(&authenticate(&shared, request.headers())?)?;
     accept(shared, request, max_message_len, serve).await
 }
 
@@ -107,7 +107,7 @@ pub(super) fn authenticate(shared: &HttpState, headers: &HeaderMap) -> ApiResult
     if protocols.next() != Some("covey") {
         return Err(ErrorCode::Unauthorized.into());
     }
-    guard::authenticate(shared, protocols)
+    auth::authenticate(shared, protocols)
 }
 
 /// Serves a socket until either side closes. Dropping the subscriptions ends them.

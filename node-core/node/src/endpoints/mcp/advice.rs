@@ -17,7 +17,7 @@ use serde_json::{Value, json, value::RawValue};
 use tokio::time::timeout;
 
 use super::{
-    own::{definition, text_result},
+    builtin_tools::{definition, text_result},
     server::ClusterServer,
 };
 use crate::{

@@ -12,7 +12,7 @@ use covey_types::{
 use serde_json::{json, value::RawValue};
 use tokio::sync::mpsc;
 
-use super::{advice, audit::CallRecord, own, revision::revisions, string_param};
+use super::{advice, audit::CallRecord, builtin_tools, revision::revisions, string_param};
 use crate::{
     control::Control,
     serve::mcp::{
@@ -186,7 +186,7 @@ impl ClusterServer {
     /// Returns the entries of a list, named as the client sees them.
     fn entries(&self, list: McpList) -> Vec<Box<RawValue>> {
         match list {
-            McpList::Tools if self.scope.search => own::search_tools(),
+            McpList::Tools if self.scope.search => builtin_tools::search_tools(),
             McpList::Tools => self.tools(),
             McpList::Prompts | McpList::Resources | McpList::ResourceTemplates => {
                 self.server_entries(list)
@@ -196,7 +196,7 @@ impl ClusterServer {
 
     /// Returns the tools of the scope, those of Covey first.
     pub(super) fn tools(&self) -> Vec<Box<RawValue>> {
-        let mut tools = own::tools(self.scope.covey);
+        let mut tools = builtin_tools::tools(self.scope.covey);
         tools.extend(advice::tools(&self.scope));
         tools.extend(self.server_entries(McpList::Tools));
         tools
@@ -239,11 +239,12 @@ impl ClusterServer {
     }
 
     async fn call_tool(&self, params: Members, sender: &mpsc::Sender<String>) -> McpResult {
-        let params = if self.scope.search { own::unwrap_tool_call(params)? } else { params };
+        let params =
+            if self.scope.search { builtin_tools::unwrap_tool_call(params)? } else { params };
         let name = string_param(&params, "name")?;
-        if own::has_tool(self, &name) {
+        if builtin_tools::has_tool(self, &name) {
             let record = CallRecord::begin(self, None, &name);
-            return record.finish(own::call(self, &name, &params).await);
+            return record.finish(builtin_tools::call(self, &name, &params).await);
         }
         if let Some(adviser) = advice::adviser_of(&self.scope, &name) {
             let record = CallRecord::begin(self, None, &name);

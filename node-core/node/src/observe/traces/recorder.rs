@@ -7,7 +7,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_cluster_logic::guard::{Bucket, Quota};
+use covey_cluster_logic::call_limits::{Bucket, Quota};
 use covey_os::{clock, entropy};
 use covey_types::{
     DurationExt as _, Name, NodeId,

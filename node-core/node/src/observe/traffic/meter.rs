@@ -10,7 +10,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_node_logic::monitor::{Histogram, bucket_of};
+use covey_node_logic::metrics::{Histogram, bucket_of};
 use covey_types::{DurationExt as _, Name};
 use parking_lot::Mutex;
 

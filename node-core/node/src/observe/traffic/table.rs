@@ -8,7 +8,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_node_logic::{monitor::Histogram, node::AgentTraffic};
+use covey_node_logic::{metrics::Histogram, node::AgentTraffic};
 use covey_types::{Name, NodeId, agent::AgentKind};
 use parking_lot::Mutex;
 

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use covey_cluster_logic::{
-    balancer::{NewTask, Queue, TaskPayload},
     cluster_state::ClusterState,
     schedules::SchedulePlan,
+    tasks::{NewTask, Queue, TaskPayload},
 };
 use covey_import::{
     ClusterContents, ExistingAgent, ImportComparison, ImportPlan, ImportScope, ImportedSchedule,

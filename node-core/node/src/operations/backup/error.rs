@@ -7,7 +7,7 @@ use covey_types::{Name, agent::SpecError};
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::{base::requests::AskError, content::ContentFetchError};
+use crate::{base::requests::AskError, blob_transfer::ContentFetchError};
 
 /// Reason why a command about data failed. The data of the agent is unchanged, unless the outcome
 /// is unconfirmed.

@@ -19,7 +19,7 @@ use super::{
 };
 use crate::{
     NodeHandle,
-    content::{Content, ContentFetchError},
+    blob_transfer::{Content, ContentFetchError},
 };
 
 /// Maximum number of skipped paths that a download lists: more than a person scrolls through.

@@ -7,7 +7,7 @@ use std::{
 
 use covey_node_logic::{
     Command, Node,
-    data::{DataRisk, DataStatus, StoredSnapshot},
+    data_folders::{DataRisk, DataStatus, StoredSnapshot},
     node::NodeState,
 };
 use covey_os::clock;
@@ -22,7 +22,7 @@ use super::{
     selector::SnapshotSelector,
     view::{DataHistory, DataWaitView, SnapshotOffer, SnapshotStanding, SnapshotView},
 };
-use crate::{NodeHandle, Views, base::requests::AskError, work::catalogs};
+use crate::{NodeHandle, Views, base::requests::AskError, work::snapshot_catalogs};
 
 /// Snapshots of an agent, and their view.
 #[derive(Debug)]
@@ -128,7 +128,16 @@ impl History {
             if member.this || may_respond(member.state) {
                 let id = member.id;
                 queries.push(async move {
-                    (id, catalogs::snapshots_on(&node.parts.net, &node.parts.host, id, name).await)
+                    (
+                        id,
+                        snapshot_catalogs::snapshots_on(
+                            &node.parts.net,
+                            &node.parts.host,
+                            id,
+                            name,
+                        )
+                        .await,
+                    )
                 });
             }
         }

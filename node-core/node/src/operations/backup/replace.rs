@@ -12,7 +12,7 @@ use std::{
 };
 
 use covey_blobs::StoredFolder;
-use covey_node_logic::{Command, CommandError, data::ReplacementProgress};
+use covey_node_logic::{Command, CommandError, data_folders::ReplacementProgress};
 use covey_os::entropy;
 use covey_types::{
     ContentId, Name, NodeId,

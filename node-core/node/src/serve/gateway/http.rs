@@ -30,12 +30,12 @@ use tokio::{
 use super::{
     AgentPort, CONNECT_TIMEOUT, ConnectError, Downstream, Gateway, NewConnection, agent_of,
     connections::{HttpConnection, InFlight, Instance},
-    detour::wait_for_detour_or_loss,
     grpc::is_grpc,
     headers::{
         FOREIGN_PAGE_TEXT, client_address, is_from_another_site, is_from_listed_origin, is_upgrade,
         port_of, prepare, remove_hop_by_hop, set_framing_headers, strip_domain,
     },
+    spare_routing::wait_for_detour_or_loss,
     upload::expect_early_response,
 };
 use crate::{

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::http::request::Parts;
-use covey_cluster_logic::economics::reservation::{ActiveReservation, ReservationTarget, blocking};
+use covey_cluster_logic::market::reservation::{ActiveReservation, ReservationTarget, blocking};
 use covey_os::sockets;
 use covey_types::{Name, NodeId, account::Account, job::JobSpec, model_key::ModelKey};
 use tokio::task::spawn_blocking;

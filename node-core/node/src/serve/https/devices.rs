@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 use ts_rs::TS;
 
-use crate::serve::keys::{ClientKey, KeyFile, KeyFileError, KeyScope};
+use crate::serve::client_keys::{ClientKey, KeyFile, KeyFileError, KeyScope};
 
 /// Rights of a paired device. The role of its computer limits them further.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, TS)]

@@ -1,7 +1,7 @@
 //! Use of models, in the text format of Prometheus.
 
 use super::{ModelUsage, ModelUser};
-use crate::observe::monitor::prometheus::{PrometheusText, float};
+use crate::observe::metrics::prometheus::{PrometheusText, float};
 
 /// Metric of models: name, description, type and source.
 type ModelMetric = (&'static str, &'static str, &'static str, fn(&ModelUsage) -> f64);

@@ -92,7 +92,7 @@ async fn observe(node: &TestNode, key: &str) {
             assert_eq!(balancer["max_in_flight"], 3);
         }
         // These settings are tested elsewhere. The first two:
-        // `covey_cluster_logic::balancer::tests::strategies`.
+        // `covey_cluster_logic::tasks::tests::strategies`.
         "tasks.cpu" | "tasks.memory" |
         // `covey_node_logic::node::tests::settings`.
         "placement.weight" |
@@ -126,7 +126,7 @@ async fn check_market_ask(node: &TestNode, key: &str) {
         .await;
 }
 
-/// Checks that a setting reaches its alert rule. `covey_node_logic::monitor::tests::judge` and the test
+/// Checks that a setting reaches its alert rule. `covey_node_logic::metrics::tests::judge` and the test
 /// below cover the effect of thresholds.
 async fn check_alert_threshold(node: &TestNode, key: &str) {
     let (value, rule, field, expected) = match key {

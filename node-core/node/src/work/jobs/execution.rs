@@ -14,7 +14,7 @@ use std::{
 
 use cap_std::{ambient_authority, fs::Dir};
 use covey_blobs::ContentError;
-use covey_cluster_logic::balancer::{AttemptEnd, JobTerms, NewTask, Queue, Task, TaskValue};
+use covey_cluster_logic::tasks::{AttemptEnd, JobTerms, NewTask, Queue, Task, TaskValue};
 use covey_os::folder;
 use covey_runner::{
     Host, JobError, JobIdentity, JobProgram, JobSpool, JobStream, LeftoverOrigin, Leftovers,
@@ -33,7 +33,7 @@ use tokio::{
 };
 
 use super::{Jobs, lease::RunLease, sealed, starts::StartLog};
-use crate::{base::requests::RequestQueue, content::ContentFetchError};
+use crate::{base::requests::RequestQueue, blob_transfer::ContentFetchError};
 
 /// Maximum time that a job waits for a CPU on this node. Afterwards the job returns to its queue,
 /// since another node may be free by then.

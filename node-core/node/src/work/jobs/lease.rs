@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use covey_cluster_logic::balancer::Task;
+use covey_cluster_logic::tasks::Task;
 use covey_os::clock;
 use tokio::time::{Instant, sleep};
 

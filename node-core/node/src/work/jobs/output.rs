@@ -4,8 +4,8 @@ use std::{collections::BTreeMap, mem, path::PathBuf, sync::Arc, time::Duration};
 
 use covey_blobs::{ContentError, ContentStore, FileChunk, ObjectId};
 use covey_cluster_logic::{
-    balancer::{Task, TaskPhase},
     cluster_state::StatePart,
+    tasks::{Task, TaskPhase},
 };
 use covey_net::{Net, Tunnel};
 use covey_node_logic::secrets::Envelope;
@@ -28,7 +28,7 @@ use crate::{
         requests::RequestQueue,
         tunnel::{self, TunnelRequest},
     },
-    content::{Content, ContentFetchError},
+    blob_transfer::{Content, ContentFetchError},
 };
 
 /// Output of the jobs of all nodes; cheap to clone.

@@ -6,8 +6,8 @@ use std::{
 };
 
 use covey_cluster_logic::{
-    balancer::{AttemptEnd, Settlement},
     cluster_state::ClusterState,
+    tasks::{AttemptEnd, Settlement},
 };
 use covey_os::task::{Task, propagate_panic};
 use covey_raft::ConsensusHandle;
@@ -18,7 +18,7 @@ use tokio::{
 };
 
 use super::execution::JobExecution;
-use crate::{base::stewardship::Stewardship, work::balancer::propose_results};
+use crate::{base::stewardship::Stewardship, work::tasks::propose_results};
 
 /// Capacity of the channel for the results of jobs, enough for a burst of short jobs.
 const RESULT_CAPACITY: usize = 1_024;

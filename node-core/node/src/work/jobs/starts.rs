@@ -10,7 +10,7 @@ use std::{
     sync::Arc,
 };
 
-use covey_cluster_logic::balancer::{JobStarts, JobTerms, StartCount};
+use covey_cluster_logic::tasks::{JobStarts, JobTerms, StartCount};
 use covey_types::{NodeId, Wall};
 use parking_lot::Mutex;
 use tempfile::NamedTempFile;

@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeSet, io};
 
-use covey_cluster_logic::balancer::{JobView, TaskPhase};
+use covey_cluster_logic::tasks::{JobView, TaskPhase};
 use covey_raft::PROPOSE_TIMEOUT;
 use covey_types::job::JobSpec;
 

@@ -6,7 +6,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
-use covey_cluster_logic::balancer::Tasks;
+use covey_cluster_logic::tasks::Tasks;
 use covey_types::{Name, job::JobSpec};
 use glob::{MatchOptions, Pattern};
 use serde::{Deserialize, Serialize};

@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use covey_cluster_logic::balancer::{JobClass, NewTask, TaskPhase};
+use covey_cluster_logic::tasks::{JobClass, NewTask, TaskPhase};
 use covey_types::job::{JobResult, JobSpec};
 use tokio::{
     sync::mpsc,

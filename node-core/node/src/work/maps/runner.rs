@@ -12,8 +12,8 @@ use std::{
 };
 
 use covey_cluster_logic::{
-    balancer::{JobView, MapPosition, NewTask, Task, TaskCommand, TaskError, Tasks},
     cluster_state::{ApplyError, ApplyResponse, ClusterState, StatePart},
+    tasks::{JobView, MapPosition, NewTask, Task, TaskCommand, TaskError, Tasks},
 };
 use covey_raft::{PROPOSE_TIMEOUT, ProposeError, RaftGroup};
 use covey_types::Name;

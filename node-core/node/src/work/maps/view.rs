@@ -3,8 +3,8 @@
 use std::{cmp::Reverse, collections::BTreeMap};
 
 use covey_cluster_logic::{
-    balancer::{Task, TaskEnd, TaskPhase, TaskState},
     cluster_state::ClusterState,
+    tasks::{Task, TaskEnd, TaskPhase, TaskState},
 };
 use covey_types::{Name, NodeId, Wall};
 use serde::{Deserialize, Serialize};
@@ -321,7 +321,7 @@ fn program_name(line: &str) -> String {
 
 #[cfg(test)]
 mod tests {
-    use covey_cluster_logic::balancer::{ApplyContext, MapPosition, NewTask, TaskCommand, Tasks};
+    use covey_cluster_logic::tasks::{ApplyContext, MapPosition, NewTask, TaskCommand, Tasks};
     use covey_types::job::JobSpec;
 
     use super::*;

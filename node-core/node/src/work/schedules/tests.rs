@@ -6,9 +6,9 @@ use std::{collections::BTreeMap, iter::successors};
 use chrono::{DateTime, NaiveDate, NaiveDateTime, NaiveTime};
 use chrono_tz::Tz;
 use covey_cluster_logic::{
-    balancer::{NewTask, TaskCommand},
     cluster_state::{ApplyResult, ClusterState, Proposal, ProposalEntry},
     schedules::{MissedRule, OverlapRule, Schedule, ScheduleCommand, SchedulePlan},
+    tasks::{NewTask, TaskCommand},
 };
 use covey_simulator::rng::SimRng;
 use covey_types::{Name, NodeId, Wall, job::JobSpec};

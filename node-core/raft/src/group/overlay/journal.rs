@@ -141,8 +141,8 @@ fn has_later_entry(bytes: &[u8]) -> bool {
 #[cfg(test)]
 mod tests {
     use covey_cluster_logic::{
-        balancer::{NewTask, TaskCommand},
         cluster_state::ClusterState,
+        tasks::{NewTask, TaskCommand},
     };
     use covey_types::{NodeId, Wall, job::JobSpec};
 

@@ -24,7 +24,7 @@ use super::{
 };
 use crate::{
     ConsensusHandle, MembershipSnapshot, PROPOSE_TIMEOUT, Primitives, ProposeError, RaftGroup,
-    RaftTransport, VoterThresholds, disk::LogDisk, log::RaftLog, state::StateMachine,
+    RaftTransport, VoterThresholds, disk::LogDisk, log::RaftLog, state_machine::StateMachine,
     types::RaftId,
 };
 

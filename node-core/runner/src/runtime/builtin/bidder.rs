@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use covey_cluster_logic::economics::auction::commitment;
+use covey_cluster_logic::market::auction::commitment;
 use covey_os::entropy;
 use covey_types::{Credits, account::Account, agent::AgentState, ids::hex};
 use parking_lot::Mutex;

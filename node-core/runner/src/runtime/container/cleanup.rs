@@ -24,7 +24,7 @@ use crate::{
     runtime::{
         ended_instances::{EndedInstance, EndedInstances},
         lifecycle::ProgramStartError,
-        programs::Programs,
+        resources::RuntimeResources,
     },
 };
 
@@ -75,7 +75,7 @@ pub(super) async fn sweep(ended: &EndedInstances, node: NodeId) -> Result<(), Pr
 /// Ends and queues all containers of a stack, and then deletes its record.
 pub(super) async fn retire_stack(
     engine: &Engine,
-    programs: &Programs,
+    programs: &RuntimeResources,
     agent: &Name,
 ) -> Result<(), EngineError> {
     let mut ids = Vec::new();
@@ -94,7 +94,7 @@ pub(super) async fn retire_stack(
 /// Renames an ended container of this node that still has `name`, because its removal takes time.
 pub(super) async fn free_name(
     engine: &Engine,
-    programs: &Programs,
+    programs: &RuntimeResources,
     name: &str,
 ) -> Result<(), EngineError> {
     let deadline = Instant::now() + ENGINE_RESTART_TIMEOUT;

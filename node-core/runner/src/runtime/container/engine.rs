@@ -29,7 +29,7 @@ use serde_json::Value;
 use tokio::time::timeout;
 
 use super::socket::connect;
-use crate::runtime::{lifecycle::ProgramStartError, memory::GroupUsage};
+use crate::runtime::{lifecycle::ProgramStartError, usage::GroupUsage};
 
 /// Label with the id of the node that created a container.
 pub(super) const NODE_LABEL: &str = "covey.node";

@@ -45,7 +45,7 @@ use crate::{
         ended_instances::EndedInstance,
         lifecycle::{ProgramStartError, Signal, TerminateOrder, ended_by},
         ports::{self, AssignedPort},
-        programs::{ProgramParts, Programs},
+        resources::{RunContext, RuntimeResources},
         supervisor::{Supervisor, Verdict, classify_early_exit, stop_reason, wait_for_kill_order},
         workload::Workload,
     },
@@ -59,8 +59,8 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 /// Runs a project until its end, and calls `started` once all its services are ready. `begin_trial`
 /// is awaited between the stop of an earlier version's services and the creation of their successors.
 pub(crate) async fn run_to_end(
-    programs: &Programs,
-    context: ProgramParts<'_>,
+    programs: &RuntimeResources,
+    context: RunContext<'_>,
     project: &Project,
     orders: &mut mpsc::Receiver<TerminateOrder>,
     mut started: impl FnMut() + Send,
@@ -86,8 +86,8 @@ pub(crate) async fn run_to_end(
 }
 
 async fn run(
-    programs: &Programs,
-    context: ProgramParts<'_>,
+    programs: &RuntimeResources,
+    context: RunContext<'_>,
     project: &Project,
     orders: &mut mpsc::Receiver<TerminateOrder>,
     started: &mut (impl FnMut() + Send),
@@ -108,7 +108,7 @@ async fn run(
         order = orders.recv() => return Ok(ended_by(order)),
     };
     let (project, log) = (&project, context.log.masking(&secrets));
-    let context = ProgramParts { log: &log, secrets: &secrets, ..context };
+    let context = RunContext { log: &log, secrets: &secrets, ..context };
     start::clear(programs, context, containers, &kept, begin_trial).await?;
 
     let ports = match start::create(programs, context, project, containers, volumes).await {
@@ -135,7 +135,7 @@ async fn run(
 }
 
 /// Queues the containers that this instance has created; `unconfirmed` ones may still run.
-fn queue_removal(programs: &Programs, context: ProgramParts<'_>, unconfirmed: Vec<String>) {
+fn queue_removal(programs: &RuntimeResources, context: RunContext<'_>, unconfirmed: Vec<String>) {
     let (agent, epoch) = (context.spec.name.clone(), Some(context.instance.epoch));
     programs.ended.push(EndedInstance { agent, epoch, containers: Vec::new(), unconfirmed });
 }
@@ -143,8 +143,8 @@ fn queue_removal(programs: &Programs, context: ProgramParts<'_>, unconfirmed: Ve
 /// Instance of a project whose containers exist.
 #[derive(Debug)]
 struct RunningProject<'a> {
-    programs: &'a Programs,
-    context: ProgramParts<'a>,
+    programs: &'a RuntimeResources,
+    context: RunContext<'a>,
     project: &'a Project,
     containers: &'a Arc<ProjectContainers>,
     ports: Vec<AssignedPort>,

@@ -28,7 +28,7 @@ use super::{
     engine::{Engine, EngineError, NODE_LABEL},
 };
 use crate::{
-    guard::GuardProgram,
+    process_guard::GuardProgram,
     runtime::{
         ended_instances::EndedInstances, folders::ProxySource, lifecycle::ProgramStartError,
     },

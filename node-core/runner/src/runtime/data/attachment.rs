@@ -11,7 +11,7 @@ use crate::runtime::{
     host_state::HostInner,
     instance::Instance,
     lifecycle::{TerminateOrder, ended_by},
-    programs::ProgramParts,
+    resources::RunContext,
 };
 
 impl InstanceFolder {
@@ -19,7 +19,7 @@ impl InstanceFolder {
     pub(crate) async fn attach(
         &self,
         host: &HostInner,
-        context: ProgramParts<'_>,
+        context: RunContext<'_>,
         orders: &mut mpsc::Receiver<TerminateOrder>,
     ) -> Result<DataStart, ExitReason> {
         let not_started = |error: String| ExitReason::NotStarted { error };

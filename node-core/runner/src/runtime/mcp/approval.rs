@@ -23,7 +23,7 @@ use tokio::time::{Instant, timeout};
 use super::McpRequest;
 use crate::{
     node_api::{HostQuestion, NodeApi},
-    runtime::message,
+    runtime::json_rpc,
 };
 
 /// Time for an answer in milliseconds: enough to walk to a different device.
@@ -91,8 +91,8 @@ impl Approvals {
                 let text = "Waiting for the approval of a person";
                 let params =
                     json!({ "progressToken": token, "progress": progress, "message": text });
-                let line = message::begin("notifications/progress", params.to_string().as_bytes());
-                let _lost = request.progress.try_send(message::finish_notice(line));
+                let line = json_rpc::begin("notifications/progress", params.to_string().as_bytes());
+                let _lost = request.progress.try_send(json_rpc::finish_notice(line));
             }
         };
         drop(claim.pending.take());

@@ -36,8 +36,8 @@ use crate::{
     http_client::{self, HttpClientError},
     node_api::{NodeApiError, NodeApiResult},
     runtime::{
+        json_rpc::{self, ProgramMessage},
         lines::OutputLine,
-        message::{self, ProgramMessage},
     },
 };
 
@@ -265,7 +265,7 @@ impl OpenSession {
     ) -> Result<(Response<Body>, Option<Box<RawValue>>), NodeApiError> {
         let invalid = |error: serde_json::Error| NodeApiError::invalid_params(&error.to_string());
         let (params, token) = mcp::for_server(params, self.lifecycle, id).map_err(invalid)?;
-        let body = message::finish(message::begin(method, params.as_bytes()), id);
+        let body = json_rpc::finish(json_rpc::begin(method, params.as_bytes()), id);
         Ok((self.post(self.mirrored_headers(method, &params), body).await?, token))
     }
 
@@ -349,7 +349,7 @@ impl OpenSession {
         id: u64,
         progress: Option<&ProgressClient>,
     ) -> Option<NodeApiResult> {
-        let message = message::parse(&OutputLine::new(message));
+        let message = json_rpc::parse(&OutputLine::new(message));
         match message {
             // An error response may lack an id.
             ProgramMessage::Answer { id: response_id, result }
@@ -365,13 +365,13 @@ impl OpenSession {
                     && request_id == id
                 {
                     let params = mcp::with_token(params, token);
-                    let line = message::begin("notifications/progress", params.as_bytes());
-                    let _lost = client.try_send(message::finish_notice(line));
+                    let line = json_rpc::begin("notifications/progress", params.as_bytes());
+                    let _lost = client.try_send(json_rpc::finish_notice(line));
                 }
             }
             // The server may wait for the response before it continues.
             ProgramMessage::Request { id, method, .. } => {
-                let response = message::answer(&id, answer_as_client(&method));
+                let response = json_rpc::answer(&id, answer_as_client(&method));
                 let _program_gone = timeout(OPEN_TIMEOUT, self.post(Vec::new(), response)).await;
             }
             ProgramMessage::Answer { .. }
@@ -422,7 +422,7 @@ pub(super) async fn post_to(
 
 fn notification(name: &str, params: &str) -> Vec<u8> {
     let method = format!("notifications/{name}");
-    message::finish_notice(message::begin(&method, params.as_bytes()))
+    json_rpc::finish_notice(json_rpc::begin(&method, params.as_bytes()))
 }
 
 fn connection_lost(error: impl std::fmt::Display) -> NodeApiError {

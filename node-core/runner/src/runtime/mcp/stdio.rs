@@ -25,10 +25,10 @@ use crate::{
     log::InstanceLog,
     node_api::{NodeApiError, NodeApiResult},
     runtime::{
+        json_rpc::{self, ProgramMessage},
         lifecycle::Signal,
         lines::Lines,
         mailbox::{InputLine, Mailbox},
-        message::{self, ProgramMessage},
     },
 };
 
@@ -90,8 +90,8 @@ pub(crate) async fn read(
     mailbox.send_line(initialize());
     let mut lines = Lines::new(stdout, MAX_MESSAGE_LEN);
     while let Ok(Some(line)) = lines.next().await {
-        match message::parse(&line) {
-            ProgramMessage::Answer { id: Some(message::INITIALIZE), result } => {
+        match json_rpc::parse(&line) {
+            ProgramMessage::Answer { id: Some(json_rpc::INITIALIZE), result } => {
                 if let Some(signal) = session.open(mailbox, result)
                     && signals.send(signal).await.is_err()
                 {
@@ -100,7 +100,7 @@ pub(crate) async fn read(
             }
             ProgramMessage::Answer { id: Some(id), result } => session.answer(id, result),
             ProgramMessage::Request { id, method, .. } => {
-                mailbox.send_line(message::answer(&id, answer_as_client(&method)));
+                mailbox.send_line(json_rpc::answer(&id, answer_as_client(&method)));
             }
             ProgramMessage::Notification { method, params } => match &*method {
                 "notifications/progress" => session.report_progress(&params),
@@ -112,7 +112,7 @@ pub(crate) async fn read(
                     }
                 }
                 method => {
-                    let line = message::finish_notice(message::begin(method, &params));
+                    let line = json_rpc::finish_notice(json_rpc::begin(method, &params));
                     // There may be no subscriber.
                     let _unheard = server.notices.send(line.into());
                 }
@@ -139,8 +139,8 @@ fn initialize() -> Vec<u8> {
     let [revision, ..] = mcp::SESSION_REVISIONS;
     let client = json!({ "name": "covey", "version": env!("CARGO_PKG_VERSION") });
     let params = json!({ "protocolVersion": revision, "capabilities": {}, "clientInfo": client });
-    let line = message::begin("initialize", params.to_string().as_bytes());
-    message::finish(line, message::INITIALIZE)
+    let line = json_rpc::begin("initialize", params.to_string().as_bytes());
+    json_rpc::finish(line, json_rpc::INITIALIZE)
 }
 
 impl StdioSession {
@@ -153,16 +153,16 @@ impl StdioSession {
             (Ok(description), lifecycle) => {
                 state.description = Some(description);
                 if lifecycle == McpLifecycle::Session {
-                    let line = message::begin("notifications/initialized", b"");
-                    mailbox.send_line(message::finish_notice(line));
+                    let line = json_rpc::begin("notifications/initialized", b"");
+                    mailbox.send_line(json_rpc::finish_notice(line));
                 }
                 Some(Signal::Ready)
             }
             (Err(_), McpLifecycle::Session) => {
                 state.lifecycle = McpLifecycle::Stateless;
                 let (params, _) = mcp::for_server(b"", state.lifecycle, 0).ok()?;
-                let line = message::begin("server/discover", params.as_bytes());
-                mailbox.send_line(message::finish(line, message::INITIALIZE));
+                let line = json_rpc::begin("server/discover", params.as_bytes());
+                mailbox.send_line(json_rpc::finish(line, json_rpc::INITIALIZE));
                 None
             }
             (Err(error), McpLifecycle::Stateless) => {
@@ -194,7 +194,7 @@ impl StdioSession {
         let progress = token.map(|token| (token, progress));
         self.0.lock().requests.insert(id, OpenRequest { answer, progress });
         let _cancellation = Cancellation { session: self, mailbox, id };
-        let line = message::finish(message::begin(method, params.as_bytes()), id);
+        let line = json_rpc::finish(json_rpc::begin(method, params.as_bytes()), id);
         if !mailbox.send_line(line) {
             return Err(failure("the server is stopping, or has too many requests"));
         }
@@ -219,8 +219,8 @@ impl StdioSession {
             self.0.lock().requests.get(&id)
         {
             let params = mcp::with_token(params, token);
-            let line = message::begin("notifications/progress", params.as_bytes());
-            let _lost = client.try_send(message::finish_notice(line));
+            let line = json_rpc::begin("notifications/progress", params.as_bytes());
+            let _lost = client.try_send(json_rpc::finish_notice(line));
         }
     }
 }
@@ -229,8 +229,8 @@ impl Drop for Cancellation<'_> {
     fn drop(&mut self) {
         if self.session.0.lock().requests.remove(&self.id).is_some() {
             let params = format!(r#"{{"requestId":{}}}"#, self.id);
-            let line = message::begin("notifications/cancelled", params.as_bytes());
-            self.mailbox.send_line(message::finish_notice(line));
+            let line = json_rpc::begin("notifications/cancelled", params.as_bytes());
+            self.mailbox.send_line(json_rpc::finish_notice(line));
         }
     }
 }

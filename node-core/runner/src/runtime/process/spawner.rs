@@ -20,7 +20,7 @@ use tokio::{
     sync::{mpsc, oneshot},
 };
 
-use crate::guard::GuardProgram;
+use crate::process_guard::GuardProgram;
 
 /// Capacity of the job queue; callers wait while the queue is full.
 const QUEUE_CAPACITY: usize = 64;

@@ -24,15 +24,15 @@ pub(crate) use self::group::{
     CAN_PAUSE, EndWatch, command, ended, group_of, signal_group, signal_of, watch_end,
 };
 pub(crate) use super::signal::GroupSignal;
-#[cfg(target_os = "linux")]
-use crate::guard::{
-    daemons::{is_dead, read_mark},
-    mark_of,
-};
 #[cfg(target_os = "macos")]
 pub(crate) use crate::macos::processes::resume_below;
 #[cfg(target_os = "macos")]
 use crate::macos::processes::{is_dead, is_stopped, list};
+#[cfg(target_os = "linux")]
+use crate::process_guard::{
+    daemons::{is_dead, read_mark},
+    mark_of,
+};
 
 /// Stopped processes outside of the group of their program; they continue on drop.
 #[derive(Debug, Default)]

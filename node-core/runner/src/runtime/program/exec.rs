@@ -30,7 +30,7 @@ use crate::{
         lifecycle::ProgramStartError,
         ports,
         process::tree::{self, EndWatch, GroupSignal, Pid, ended, group_of, watch_end},
-        programs::{ProgramParts, Programs},
+        resources::{RunContext, RuntimeResources},
     },
 };
 
@@ -52,8 +52,8 @@ pub(crate) struct ExecProcess {
 
 impl ExecProcess {
     pub(crate) async fn start(
-        programs: &Programs,
-        context: ProgramParts<'_>,
+        programs: &RuntimeResources,
+        context: RunContext<'_>,
         request: &ExecCommand,
         input: mpsc::Receiver<ExecInput>,
         output: &mpsc::Sender<ExecOutput>,
@@ -82,7 +82,7 @@ impl ExecProcess {
 
     /// Ends all processes of the command: by `SIGHUP`, on which a shell saves its history, and after
     /// a second by `SIGKILL`. Returns the exit status.
-    pub(crate) async fn kill(&mut self, programs: &Programs) -> Option<u8> {
+    pub(crate) async fn kill(&mut self, programs: &RuntimeResources) -> Option<u8> {
         tree::signal_group(self.group, GroupSignal::HangUp);
         let _late = time::timeout(TERM_GRACE, self.ended()).await;
         // The guard of a terminal leads no process group during its first moments.
@@ -108,12 +108,12 @@ impl ExecProcess {
 
 /// Creates the command, and its access token with the rights of the agent.
 async fn command(
-    programs: &Programs,
-    context: ProgramParts<'_>,
+    programs: &RuntimeResources,
+    context: RunContext<'_>,
     request: &ExecCommand,
     terminal: Option<&PseudoTerminal>,
 ) -> Result<(Command, ProgramToken), ProgramStartError> {
-    let ProgramParts { spec, instance, .. } = context;
+    let RunContext { spec, instance, .. } = context;
     let Runtime::Program(agent) = &spec.runtime else {
         return Err(io::Error::other("the agent has no program").into());
     };

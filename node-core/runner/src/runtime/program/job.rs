@@ -28,13 +28,13 @@ use crate::{
     config::HostConfig,
     identity::ProgramIdentity,
     job::{JobError, JobProgram, JobSpool, JobStream},
-    mask::{SecretMask, StreamMask},
     process_setup::ProcessSetup,
     runtime::{
         lifecycle::ProgramStartError,
         process::tree::{self, GroupSignal, Pid, ended, group_of, watch_end},
-        programs::Programs,
+        resources::RuntimeResources,
     },
+    secret_mask::{SecretMask, StreamMask},
 };
 
 /// Buffer size of one read, in bytes: the capacity of a pipe on Linux.
@@ -68,7 +68,7 @@ impl From<ProgramStartError> for JobError {
 /// later, the group and the processes that it started in other groups get `SIGKILL`. A program above
 /// its memory limit gets `SIGKILL` at once.
 pub(crate) async fn run(
-    programs: &Programs,
+    programs: &RuntimeResources,
     job: JobProgram,
     spool: &JobSpool,
     stop: impl Future<Output = ()> + Send,
@@ -148,7 +148,7 @@ fn split_arguments(bytes: &[u8]) -> Result<Vec<&OsStr>, JobError> {
 /// Waits until the program has ended, and ends it after `stop` or above its memory limit. Returns
 /// the exit of a program that has exceeded the limit.
 async fn wait_for_end(
-    programs: &Programs,
+    programs: &RuntimeResources,
     child: &mut Child,
     group: Pid,
     memory_mib: Option<u32>,

@@ -7,7 +7,7 @@ use tokio::task::JoinSet;
 
 use crate::{
     node_api::{NodeApi, NodeApiError},
-    runtime::{instance::Instance, mailbox::Mailbox, message, programs::ProgramParts},
+    runtime::{instance::Instance, json_rpc, mailbox::Mailbox, resources::RunContext},
 };
 
 /// Requests of one instance; dropping the value cancels them.
@@ -20,7 +20,7 @@ pub(crate) struct NodeRequests {
 }
 
 impl NodeRequests {
-    pub(crate) fn new(agent_api: &Arc<dyn NodeApi>, context: ProgramParts<'_>) -> Self {
+    pub(crate) fn new(agent_api: &Arc<dyn NodeApi>, context: RunContext<'_>) -> Self {
         Self {
             agent_api: Arc::clone(agent_api),
             instance: Arc::clone(context.instance),
@@ -35,7 +35,7 @@ impl NodeRequests {
         while self.tasks.try_join_next().is_some() {}
         let mailbox = self.mailbox.clone();
         if self.tasks.len() >= NodeApiError::MAX_CONCURRENT {
-            mailbox.send_line(message::answer(&id, Err(NodeApiError::busy())));
+            mailbox.send_line(json_rpc::answer(&id, Err(NodeApiError::busy())));
             return;
         }
 
@@ -45,7 +45,7 @@ impl NodeRequests {
         let trace = if instance.limits.concurrency == 1 { mailbox.trace() } else { None };
         self.tasks.spawn(async move {
             let result = agent_api.request(instance.identity(), &method, params, trace).await;
-            mailbox.send_line(message::answer(&id, result));
+            mailbox.send_line(json_rpc::answer(&id, result));
         });
     }
 }

@@ -15,10 +15,10 @@ use crate::{
     log::InstanceLog,
     node_api::NodeApiError,
     runtime::{
+        json_rpc::{self, ProgramMessage},
         lifecycle::Signal,
         lines::Lines,
         mailbox::InputLine,
-        message::{self, ProgramMessage},
     },
 };
 
@@ -51,7 +51,7 @@ pub(crate) async fn write(
             drop(slots);
         }
     }
-    stdin.write_all(&message::shutdown()).await
+    stdin.write_all(&json_rpc::shutdown()).await
 }
 
 /// Reads the output of a program until its end. Lines that are no messages go to the log.
@@ -70,10 +70,10 @@ pub(crate) async fn read(
         if line.bytes.trim_ascii().is_empty() {
             continue;
         }
-        let signal = match message::parse(&line) {
+        let signal = match json_rpc::parse(&line) {
             // A response without an id must belong to `initialize`, because no other request has
             // been sent yet.
-            ProgramMessage::Answer { id: None | Some(message::INITIALIZE), .. } if !is_ready => {
+            ProgramMessage::Answer { id: None | Some(json_rpc::INITIALIZE), .. } if !is_ready => {
                 is_ready = true;
                 Signal::Ready
             }
@@ -99,7 +99,8 @@ pub(crate) async fn read(
             }
             ProgramMessage::Unreadable { id, reason } => {
                 let reason = format!("the request cannot be read: {reason}");
-                mailbox.send_line(message::answer(&id, Err(NodeApiError::invalid_params(&reason))));
+                mailbox
+                    .send_line(json_rpc::answer(&id, Err(NodeApiError::invalid_params(&reason))));
                 continue;
             }
             // Unknown notifications are ignored, because they may belong to a later version of the

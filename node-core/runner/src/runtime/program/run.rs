@@ -34,12 +34,13 @@ use crate::{
     identity::{ProgramIdentity, ProgramToken},
     process_setup::ProcessSetup,
     runtime::{
+        json_rpc,
         lifecycle::{ProgramStartError, Signal, TerminateOrder, ended_by},
         mcp::{self, McpServer},
-        message, output,
+        output,
         ports::{self, AssignedPort, watch_if_own},
         process::tree::{self, EndWatch, GroupSignal, Pid, ended, group_of, watch_end},
-        programs::{ProgramParts, Programs},
+        resources::{RunContext, RuntimeResources},
         supervisor::{Supervisor, Verdict, classify_early_exit, stop_reason, wait_for_kill_order},
         workload::Workload,
     },
@@ -74,8 +75,8 @@ struct RunningProgram {
 
 /// Runs a program until its end. Returns the exit reason, and whether a message was in progress.
 pub(crate) async fn run_to_end(
-    programs: &Programs,
-    context: ProgramParts<'_>,
+    programs: &RuntimeResources,
+    context: RunContext<'_>,
     mcp_server: Option<&Arc<McpServer>>,
     orders: &mut mpsc::Receiver<TerminateOrder>,
     mut on_started: impl FnMut() + Send,
@@ -136,8 +137,8 @@ pub(crate) async fn run_to_end(
 
 /// Writes the stored files of an agent to the `folder` of an instance.
 async fn fetch_files(
-    programs: &Programs,
-    context: ProgramParts<'_>,
+    programs: &RuntimeResources,
+    context: RunContext<'_>,
     folder: &WorkingFolder,
 ) -> Result<(), ProgramStartError> {
     let Runtime::Program(Program { tree: Some(tree), .. }) = &context.spec.runtime else {
@@ -148,8 +149,8 @@ async fn fetch_files(
 }
 
 async fn start(
-    programs: &Programs,
-    context: ProgramParts<'_>,
+    programs: &RuntimeResources,
+    context: RunContext<'_>,
     mcp_server: Option<&Arc<McpServer>>,
     folder: &WorkingFolder,
 ) -> Result<RunningProgram, ProgramStartError> {
@@ -159,7 +160,7 @@ async fn start(
     };
     let secrets = programs.secrets(&context.spec.secrets).await?;
     let log = context.log.masking(&secrets);
-    let context = ProgramParts { log: &log, secrets: &secrets, ..context };
+    let context = RunContext { log: &log, secrets: &secrets, ..context };
     check_cpu_limit(context.spec.limits.cpu_percent)?;
     let prepared_program = folder.enter(prepare(program, &folder.sent).await?, &log).await?;
     let assigned_ports = ports::assign(&context.spec.ports).await?;
@@ -223,8 +224,8 @@ async fn start(
 
 /// Records the process group of an instance, and passes the current end of its lease to the guard.
 async fn register_group(
-    programs: &Programs,
-    context: ProgramParts<'_>,
+    programs: &RuntimeResources,
+    context: RunContext<'_>,
     group: Pid,
 ) -> Result<(), ProgramStartError> {
     programs.watch(group.as_raw_pid(), context.instance);
@@ -237,13 +238,13 @@ async fn register_group(
 
 /// Gives the finished `command` of an agent its access token and its confinement.
 pub(super) async fn grant_rights(
-    programs: &Programs,
-    context: ProgramParts<'_>,
+    programs: &RuntimeResources,
+    context: RunContext<'_>,
     program: &Program,
     prepared: &PreparedProgram,
     command: &mut Command,
 ) -> Result<ProgramToken, ProgramStartError> {
-    let ProgramParts { spec, instance, .. } = context;
+    let RunContext { spec, instance, .. } = context;
     let token = programs.tokens.issue(ProgramIdentity::Agent(instance.identity()))?;
     command.env(HostConfig::TOKEN_VARIABLE, token.reveal());
     let folder = files::folder_of(&programs.work_dir, &spec.name, instance.epoch);
@@ -267,9 +268,9 @@ pub(super) async fn grant_rights(
     Ok(token)
 }
 
-fn initialize(programs: &Programs, context: ProgramParts<'_>) -> Vec<u8> {
-    let ProgramParts { spec, instance, .. } = context;
-    message::initialize(
+fn initialize(programs: &RuntimeResources, context: RunContext<'_>) -> Vec<u8> {
+    let RunContext { spec, instance, .. } = context;
+    json_rpc::initialize(
         spec.name.as_str(),
         instance.epoch,
         instance.token,
@@ -305,8 +306,8 @@ pub(crate) async fn prepare(
 
 /// Creates the command of an agent's program, with its arguments and environment variables.
 fn command(
-    programs: &Programs,
-    context: ProgramParts<'_>,
+    programs: &RuntimeResources,
+    context: RunContext<'_>,
     program: &Program,
     ports: &[AssignedPort],
     prepared: &PreparedProgram,
@@ -329,7 +330,7 @@ fn command(
 /// Creates the command that runs a program in its folder and in a separate process group. Its
 /// environment has only the inherited variables and the folder of the node.
 pub(crate) fn isolated(
-    programs: &Programs,
+    programs: &RuntimeResources,
     prepared: &PreparedProgram,
     setup: ProcessSetup,
 ) -> Command {
@@ -366,7 +367,7 @@ pub(crate) const UNBUFFERED: [(&str, &str); 1] = [("PYTHONUNBUFFERED", "1")];
 impl RunningProgram {
     /// Requests a graceful stop, by a `shutdown` message and the end of input if the program reads
     /// messages, and then by `SIGTERM`. Returns `true` if the program has ended within `grace`.
-    async fn stop(&mut self, context: ProgramParts<'_>, grace: Duration) -> bool {
+    async fn stop(&mut self, context: RunContext<'_>, grace: Duration) -> bool {
         context.mailbox.close();
         let signal_delay = match context.spec.runtime.stdio() {
             ProgramStdio::Log => Duration::ZERO,
@@ -402,8 +403,8 @@ impl RunningProgram {
     /// reason.
     async fn clean_up(
         mut self,
-        programs: &Programs,
-        context: ProgramParts<'_>,
+        programs: &RuntimeResources,
+        context: RunContext<'_>,
         known_reason: Option<ExitReason>,
     ) -> ExitReason {
         tree::kill(self.group).await;

@@ -13,7 +13,7 @@ use super::files::{self, PreparedProgram};
 use crate::{
     leftovers::{LeftoverOrigin, Leftovers, start_record_of},
     log::InstanceLog,
-    runtime::programs::{ProgramParts, Programs},
+    runtime::resources::{RunContext, RuntimeResources},
 };
 
 /// Maximum number of skipped files that the log names at a start.
@@ -44,8 +44,8 @@ enum FolderKind {
 }
 
 impl WorkingFolder {
-    pub(super) fn of(programs: &Programs, context: ProgramParts<'_>) -> Self {
-        let ProgramParts { spec, instance, .. } = context;
+    pub(super) fn of(programs: &RuntimeResources, context: RunContext<'_>) -> Self {
+        let RunContext { spec, instance, .. } = context;
         let temporary = files::folder_of(&programs.work_dir, &spec.name, instance.epoch);
         let mut sent = temporary.clone();
 
@@ -83,8 +83,8 @@ impl WorkingFolder {
     /// Removes the folders that end with the instance, and sets aside what the program wrote there.
     pub(super) async fn clear(
         &self,
-        programs: &Programs,
-        context: ProgramParts<'_>,
+        programs: &RuntimeResources,
+        context: RunContext<'_>,
     ) -> io::Result<()> {
         let Self { temporary, sent, .. } = self.clone();
         let leftovers = programs.leftovers.clone();

@@ -1,4 +1,4 @@
-//! Renewals of the leases of stacks, on their way to the [watchdog](crate::guard::watchdog).
+//! Renewals of the leases of stacks, on their way to the [watchdog](crate::process_guard::stack_watchdog).
 
 use std::{io, path::Path};
 
@@ -7,9 +7,9 @@ use covey_os::{clock, folder};
 use tokio::{io::AsyncWriteExt as _, process::Child};
 
 use super::{MARKER, StackRecord, StackTable};
-use crate::guard::{
+use crate::process_guard::{
     GuardProgram,
-    watchdog::{Renewal, WatchedStack},
+    stack_watchdog::{Renewal, WatchedStack},
 };
 
 impl StackTable {

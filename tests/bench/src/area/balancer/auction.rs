@@ -8,8 +8,8 @@ use std::{collections::BTreeMap, time::Instant};
 
 use covey_cluster::worker;
 use covey_cluster_logic::{
-    balancer::{NewTask, Pay, StrategyKind, TaskPhase, TaskView},
-    economics::ledger,
+    market::ledger,
+    tasks::{NewTask, Pay, StrategyKind, TaskPhase, TaskView},
 };
 use covey_node::NodeHandle;
 use covey_node_logic::Command;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use covey_cluster_logic::economics::auction::commitment;
+use covey_cluster_logic::market::auction::commitment;
 use covey_runner::AgentIdentity;
 use covey_types::{Credits, account::Account};
 use futures::future::join;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_cluster_logic::economics::auction::{AuctionOffer, AuctionView};
+use covey_cluster_logic::market::auction::{AuctionOffer, AuctionView};
 use covey_runner::{AgentIdentity, Host, LocalCall};
 use covey_types::{Credits, account::Account, ids::unhex};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};

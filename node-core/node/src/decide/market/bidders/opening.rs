@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use covey_cluster_logic::economics::{
+use covey_cluster_logic::market::{
     Economics, Party,
     auction::{AuctionCommand, AuctionOffer, AuctionPhase},
 };
@@ -103,7 +103,7 @@ async fn reveal(
 mod tests {
     use std::collections::BTreeMap;
 
-    use covey_cluster_logic::economics::{
+    use covey_cluster_logic::market::{
         EconomicsCommand, ProposalOrigin,
         auction::{AuctionQualification, AuctionTerms},
         ledger::LedgerCommand,

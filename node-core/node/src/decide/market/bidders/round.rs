@@ -2,7 +2,7 @@
 
 use std::{collections::BTreeMap, future::pending, time::Duration};
 
-use covey_cluster_logic::economics::{
+use covey_cluster_logic::market::{
     EconomicsResponse, Party,
     auction::{
         self, AuctionCommand, AuctionError, AuctionOffer, AuctionPhase, AuctionView, OfferTaken,

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use axum::extract::ws::Message;
-use covey_cluster_logic::balancer::{JobClass, NewTask, Tasks};
+use covey_cluster_logic::tasks::{JobClass, NewTask, Tasks};
 use covey_os::task::Task;
 use covey_types::{certificate::Role, job::JobSpec};
 use tokio::{sync::mpsc, time::timeout};

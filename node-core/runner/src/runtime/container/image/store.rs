@@ -17,7 +17,7 @@ use crate::{
     node_api::NodeApi,
     runtime::{
         container::engine::{Engine, EngineError, NODE_LABEL},
-        programs::Programs,
+        resources::RuntimeResources,
     },
 };
 
@@ -58,12 +58,12 @@ enum NewestImage {
 }
 
 impl ImageStore {
-    pub(in crate::runtime::container) fn new(engine: Engine, programs: &Programs) -> Self {
+    pub(in crate::runtime::container) fn new(engine: Engine, programs: &RuntimeResources) -> Self {
         Self { engine, node: programs.node, api: Arc::clone(&programs.agent_api), log: None }
     }
 
     pub(crate) async fn connect(
-        programs: &Programs,
+        programs: &RuntimeResources,
         log: Option<InstanceLog>,
     ) -> Result<Self, ImageError> {
         let engine =

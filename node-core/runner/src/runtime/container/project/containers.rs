@@ -29,7 +29,7 @@ use crate::runtime::{
         writers::{OtherWriter, WriterScope},
     },
     instance::Instance,
-    programs::{ProgramParts, Programs},
+    resources::{RunContext, RuntimeResources},
     stack_table::{Halt, StackRecord, StackTable, boot_id},
 };
 
@@ -78,9 +78,9 @@ pub(super) struct ServiceExit {
 impl ProjectContainers {
     /// Begins with the containers that the previous instance has left, if any.
     pub(super) fn new(
-        programs: &Programs,
+        programs: &RuntimeResources,
         engine: Engine,
-        context: ProgramParts<'_>,
+        context: RunContext<'_>,
         project: &Project,
     ) -> Self {
         let spec = context.spec;
@@ -212,7 +212,7 @@ impl ProjectContainers {
     }
 
     /// Describes the services that kept the project from starting in time; `None` if all are ready.
-    pub(super) fn describe_wait(&self, context: ProgramParts<'_>) -> Option<String> {
+    pub(super) fn describe_wait(&self, context: RunContext<'_>) -> Option<String> {
         let is_waiting = |status: &ServiceStatus| status.phase == ServicePhase::Waiting;
         let late = self.statuses().into_iter().filter(|(_, status)| !is_ready(status));
         let (name, status) = late.min_by_key(|(_, status)| is_waiting(status))?;

@@ -9,7 +9,7 @@ use tokio::time::sleep;
 
 use super::volume_record::VolumeRecord;
 use crate::runtime::{
-    container::engine::Engine, lifecycle::ProgramStartError, programs::ProgramParts,
+    container::engine::Engine, lifecycle::ProgramStartError, resources::RunContext,
 };
 
 /// Time for the node of the owner to restart the agent with a data folder; it usually needs a second.
@@ -23,7 +23,7 @@ const DATA_FOLDER_TIMEOUT: Duration = Duration::from_secs(15);
 /// The project needs a data folder, and its instance is not replaced by one that has it in time.
 pub(super) async fn add(
     engine: &Engine,
-    context: ProgramParts<'_>,
+    context: RunContext<'_>,
     project: &Project,
 ) -> Result<(Project, VolumeRecord), ProgramStartError> {
     let has_folder = context.spec.data.is_some();
@@ -50,11 +50,7 @@ pub(super) async fn add(
 }
 
 /// Asks for a data folder, and returns the error for an instance that outlasts the wait.
-async fn await_data_folder(
-    context: ProgramParts<'_>,
-    image: &str,
-    path: &str,
-) -> ProgramStartError {
+async fn await_data_folder(context: RunContext<'_>, image: &str, path: &str) -> ProgramStartError {
     let cause = format!("the image {image} keeps data in {path}");
     context.log.write(LogStream::Host, format!("{cause}, so the agent needs a data folder"));
     context.instance.needs_data_folder.store(true, Ordering::Release);

@@ -25,7 +25,7 @@ use crate::runtime::{
         engine::{Engine, EngineError, NODE_LABEL, node_filter},
         route::NodeRoute,
     },
-    programs::Programs,
+    resources::RuntimeResources,
 };
 
 /// Ending of an entry of `extra_hosts` that stands for the computer.
@@ -48,7 +48,7 @@ pub(super) struct ProjectNetworks {
 /// Creates the networks that the engine lacks, and lets the node listen in those from which
 /// services connect to it. May be called while the containers run.
 pub(super) async fn ensure(
-    programs: &Programs,
+    programs: &RuntimeResources,
     engine: &Engine,
     spec: &AgentSpec,
     project: &Project,
@@ -87,7 +87,7 @@ pub(super) async fn ensure(
 }
 
 /// Lets the node open its ports on the bridge of a route, while the engine creates the containers.
-fn listen(programs: &Programs, key: String, route: &NodeRoute) {
+fn listen(programs: &RuntimeResources, key: String, route: &NodeRoute) {
     if let Some(bridge) = route.bridge {
         let networks = &programs.container_networks;
         networks.send_if_modified(|networks| networks.insert(key, bridge) != Some(bridge));
@@ -95,7 +95,7 @@ fn listen(programs: &Programs, key: String, route: &NodeRoute) {
 }
 
 /// Closes the ports of the node in the networks of an agent that has ended.
-pub(super) fn stop_listening(programs: &Programs, agent: &Name) {
+pub(super) fn stop_listening(programs: &RuntimeResources, agent: &Name) {
     let prefix = format!("{agent} ");
     programs.container_networks.send_if_modified(|networks| {
         networks.extract_if(.., |key, _| key.starts_with(&prefix)).count() > 0

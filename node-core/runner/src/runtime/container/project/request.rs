@@ -21,13 +21,13 @@ use super::network::ProjectNetworks;
 use crate::runtime::{
     container::{cpu_limit, engine::NODE_LABEL, written_files::INLINE_FILES_LABEL},
     ports::{self, AssignedPort},
-    programs::ProgramParts,
+    resources::RunContext,
 };
 
 /// Values that all containers of an instance share.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct ProjectPlan<'a> {
-    pub(super) context: ProgramParts<'a>,
+    pub(super) context: RunContext<'a>,
     pub(super) project: &'a Project,
     pub(super) node: NodeId,
     /// Beginning of the names of networks and containers, unless they have those of Compose.
@@ -48,7 +48,7 @@ impl ProjectPlan<'_> {
         for file in &service.files {
             secrets.retain(|(secret, _)| file.secret.as_ref() != Some(secret));
         }
-        let context = ProgramParts { secrets: &secrets, ..self.context };
+        let context = RunContext { secrets: &secrets, ..self.context };
         let substitutions = self.substitutions();
         let variables = context.variables(self.node, &service.env, &substitutions);
         let variables: Vec<_> =

@@ -17,7 +17,7 @@ use crate::{
         container::{cleanup, cpu_limit, detached, engine::Engine, image::ImageStore},
         lifecycle::ProgramStartError,
         ports::{self, AssignedPort},
-        programs::{ProgramParts, Programs},
+        resources::{RunContext, RuntimeResources},
         stack_table::{Halt, ServiceRecord, StackRecord},
     },
 };
@@ -36,8 +36,8 @@ pub(super) struct Preparation {
 /// Finds the containers that stay, and gets all that the others need. The services of an earlier
 /// version keep running meanwhile. Cancel safe.
 pub(super) async fn prepare(
-    programs: &Programs,
-    context: ProgramParts<'_>,
+    programs: &RuntimeResources,
+    context: RunContext<'_>,
     project: &Project,
     containers: &ProjectContainers,
 ) -> Result<Preparation, ProgramStartError> {
@@ -70,8 +70,8 @@ pub(super) async fn prepare(
 
 /// Stops and retires the containers that do not stay, and then takes the snapshot of `begin_trial`.
 pub(super) async fn clear(
-    programs: &Programs,
-    context: ProgramParts<'_>,
+    programs: &RuntimeResources,
+    context: RunContext<'_>,
     containers: &ProjectContainers,
     kept: &BTreeSet<String>,
     begin_trial: BoxFuture<'_, io::Result<()>>,
@@ -99,8 +99,8 @@ pub(super) async fn clear(
 /// Creates the volumes, the networks and the missing containers, and starts none: a project that
 /// this computer cannot run thus changes no data. Returns the published ports.
 pub(super) async fn create(
-    programs: &Programs,
-    context: ProgramParts<'_>,
+    programs: &RuntimeResources,
+    context: RunContext<'_>,
     project: &Project,
     containers: &ProjectContainers,
     volumes: Option<VolumeRecord>,
@@ -147,7 +147,7 @@ pub(super) async fn create(
 
 /// Keeps the services off that a person has stopped, except those that a starting service needs.
 pub(super) async fn keep_stopped(
-    programs: &Programs,
+    programs: &RuntimeResources,
     project: &Project,
     containers: &ProjectContainers,
 ) {
@@ -164,13 +164,13 @@ pub(super) async fn keep_stopped(
 }
 
 async fn create_container(
-    programs: &Programs,
+    programs: &RuntimeResources,
     engine: &Engine,
     plan: &ProjectPlan<'_>,
     name: &str,
     service: &ProjectService,
 ) -> Result<ServiceRecord, ProgramStartError> {
-    let ProgramParts { spec, secrets, log, .. } = plan.context;
+    let RunContext { spec, secrets, log, .. } = plan.context;
     let container = plan.project.container_name(plan.prefix, name);
     cleanup::free_name(engine, programs, &container).await?;
     engine.create_service(&container, &plan.creation_body(name, service)).await?;

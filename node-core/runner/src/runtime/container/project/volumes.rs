@@ -24,7 +24,7 @@ use crate::runtime::{
         places::check_volume_links,
     },
     lifecycle::ProgramStartError,
-    programs::Programs,
+    resources::RuntimeResources,
 };
 
 /// Name of a volume while it is filled from its image; no volume has a name that begins with a dot.
@@ -93,7 +93,7 @@ pub(super) async fn check_writers(
 
 /// Creates the volumes that the data folder lacks, and returns the sources of all data mounts.
 pub(super) async fn prepare(
-    programs: &Programs,
+    programs: &RuntimeResources,
     engine: &Engine,
     agent: &Name,
     project: &Project,
@@ -144,7 +144,7 @@ pub(super) async fn prepare(
 
 /// Checks and returns the sources of the data mounts; see [`MountSources::find`].
 pub(super) async fn find_sources(
-    programs: &Programs,
+    programs: &RuntimeResources,
     agent: &Name,
     project: &Project,
 ) -> Result<MountSources, ProgramStartError> {
@@ -244,7 +244,7 @@ impl Engine {
     /// container that runs no program.
     async fn seed(
         &self,
-        programs: &Programs,
+        programs: &RuntimeResources,
         name: &str,
         folder: &Path,
         service: &ProjectService,

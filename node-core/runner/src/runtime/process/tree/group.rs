@@ -14,7 +14,7 @@ use tokio::{
 };
 
 use crate::{
-    guard::GuardProgram, process_setup::ProcessSetup, runtime::process::signal::GroupSignal,
+    process_guard::GuardProgram, process_setup::ProcessSetup, runtime::process::signal::GroupSignal,
 };
 
 /// `true` if the processes of a program can be paused for a snapshot.

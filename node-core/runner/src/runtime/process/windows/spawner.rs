@@ -17,7 +17,7 @@ use tokio::{
 };
 
 use super::tree::{self, ProcessTree};
-use crate::guard::GuardProgram;
+use crate::process_guard::GuardProgram;
 
 /// Owner of the trees of a host's programs, by the id of their first process.
 #[derive(Debug, Default)]

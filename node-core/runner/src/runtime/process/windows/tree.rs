@@ -25,7 +25,7 @@ use win32job::{ExtendedLimitInfo, Job};
 use winsafe::{HPROCESS, co, guard::CloseHandleGuard};
 
 pub(crate) use super::signal::GroupSignal;
-use crate::{guard::GuardProgram, process_setup::ProcessSetup};
+use crate::{process_guard::GuardProgram, process_setup::ProcessSetup};
 
 /// `true` if the processes of a program can be paused for a snapshot. A pause would not suffice,
 /// because files that a program has locked cannot be read.

@@ -133,7 +133,7 @@ async fn requests_of(mut spec: AgentSpec, name: &str) -> (Value, Value) {
         networks
     });
     let docker = ProjectPlan {
-        context: ProgramParts { instance: &instance, spec: &spec, mailbox, log: &log, secrets },
+        context: RunContext { instance: &instance, spec: &spec, mailbox, log: &log, secrets },
         project: &project,
         node: NodeId([9; 32]),
         prefix: "covey-shop-7",

@@ -1,0 +1,251 @@
+//! Proxy for files that the user of the node may not access: those that containers write under other
+//! user ids.
+//!
+//! The proxy is a process with the rights of `root` over one folder and all below it. It lists
+//! folders, passes open files, moves files, and changes owners. Owners are the ids in its user
+//! namespace, which is that of the containers, so they mean the same under an engine with and
+//! without root. It reaches [other files](crate::OutsideFiles) only through a folder that the node sends.
+
+#[cfg_attr(target_os = "linux", path = "file_proxy/channel.rs")]
+#[cfg_attr(not(target_os = "linux"), path = "file_proxy/no_channel.rs")]
+mod channel;
+pub(crate) mod outside;
+mod server;
+#[cfg(test)]
+#[cfg(target_os = "linux")]
+mod tests;
+
+use std::{
+    fs::{self, File},
+    io::{self, ErrorKind},
+    path::{Path, PathBuf},
+    sync::Arc,
+};
+
+use covey_types::{ContentId, wire};
+use serde::{Deserialize, Serialize};
+
+use self::{channel::Channel, outside::OutsideRequest};
+use crate::{
+    ContentError, ContentStore, FileSelection, PathProbe,
+    disk::{FileId, FolderHandle, Stat, StatKind},
+    open_entry::{OpenEntry, Source},
+    page::FileOwner,
+    path::{Bytes, TreePath},
+    tree::OnDamage,
+    walk::DiskEntry,
+};
+
+/// Client of the proxy of a folder; cheap to clone. The proxy ends when the last clone is dropped.
+/// All methods block.
+#[derive(Clone, Debug)]
+pub struct FileProxy {
+    root: PathBuf,
+    _lifeline: Arc<Channel>,
+}
+
+/// Connection to a proxy, for the files of one folder.
+#[derive(Debug)]
+pub(crate) struct ProxySession {
+    channel: Channel,
+    folder: Bytes,
+}
+
+/// Operation on the folder whose absolute path is sent with it.
+#[derive(Debug, Serialize, Deserialize)]
+enum Request {
+    Walk { exclude: Vec<String> },
+    Open { path: TreePath, kind: StatKind },
+    SetOwners(Vec<(TreePath, FileOwner)>),
+    Reclaim,
+    Move { to: Bytes, selection: FileSelection },
+    Outside(OutsideRequest),
+}
+
+/// Result of a request.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum Response {
+    /// Files, each with the first path of its hard links.
+    Listed {
+        folder: Option<FileId>,
+        files: Vec<(TreePath, Stat, Option<TreePath>)>,
+    },
+    /// The descriptor of a regular file is sent along.
+    Opened {
+        extended: Vec<(Bytes, Bytes)>,
+        target: Option<Bytes>,
+    },
+    Vanished,
+    Done,
+    Failed(String),
+    Moved {
+        is_complete: bool,
+    },
+    Probed(PathProbe),
+}
+
+impl FileProxy {
+    /// Connects to the proxy that [serves](Self::serve) `root`, as its only client.
+    ///
+    /// # Errors
+    ///
+    /// The proxy does not listen yet.
+    pub fn connect(root: &Path) -> io::Result<Self> {
+        Ok(Self { root: root.to_owned(), _lifeline: Arc::new(Channel::connect(root)?) })
+    }
+
+    /// Returns `false` if the proxy has ended.
+    #[must_use]
+    pub fn is_alive(&self) -> bool {
+        Channel::connect(&self.root).is_ok()
+    }
+
+    /// Gives `folder` and all files in it to the owner of the proxy's root, who may then change and
+    /// delete them.
+    ///
+    /// # Errors
+    ///
+    /// The proxy has ended, or the disk failed. A part of the files may have changed their owner.
+    pub fn reclaim(&self, folder: &Path) -> io::Result<()> {
+        self.session(folder)?.call(&Request::Reclaim).map(drop)
+    }
+
+    /// Gives the files of `folder`, to which the tree `id` was written, the owners that the tree
+    /// records. The folder and its direct entries keep their owner, so that the node can manage them.
+    ///
+    /// # Errors
+    ///
+    /// See [`ContentError`]. Another call completes the change.
+    pub fn restore_owners(
+        &self,
+        store: &ContentStore,
+        id: ContentId,
+        folder: &Path,
+    ) -> Result<(), ContentError> {
+        let _guard = store.guard();
+        let mut owners = Vec::new();
+        store.visit(id, &TreePath::default(), OnDamage::Fail, |entry| {
+            let owner = entry.attributes.owner.filter(|_| !entry.path.parent().is_root());
+            owners.extend(owner.map(|owner| (entry.path, owner)));
+            Ok(())
+        })?;
+        self.session(folder)?.call(&Request::SetOwners(owners))?;
+        Ok(())
+    }
+
+    /// Does the same as [`move_files`](crate::move_files), with the rights of the proxy.
+    ///
+    /// # Errors
+    ///
+    /// The proxy has ended, or the disk failed. A part of the files may have moved.
+    pub fn move_files(
+        &self,
+        from: &Path,
+        to: &Path,
+        selection: &FileSelection,
+    ) -> io::Result<bool> {
+        let to = Bytes(fs::canonicalize(to)?.into_os_string().into_encoded_bytes());
+        let request = Request::Move { to, selection: selection.clone() };
+        let (response, _) = self.session(from)?.call(&request)?;
+        Ok(matches!(response, Response::Moved { is_complete: true }))
+    }
+
+    pub(crate) fn root_session(&self) -> io::Result<ProxySession> {
+        self.session(&self.root)
+    }
+
+    pub(crate) fn session(&self, folder: &Path) -> io::Result<ProxySession> {
+        let folder = Bytes(fs::canonicalize(folder)?.into_os_string().into_encoded_bytes());
+        Ok(ProxySession { channel: Channel::connect(&self.root).map_err(proxy_error)?, folder })
+    }
+}
+
+impl ProxySession {
+    /// Lists the folder, as [`walk`](crate::walk::walk) does; `handle` is the same folder.
+    pub(crate) fn walk(
+        &self,
+        handle: &FolderHandle,
+        exclude: &[String],
+    ) -> io::Result<Vec<DiskEntry>> {
+        let (response, _) = self.call(&Request::Walk { exclude: exclude.to_vec() })?;
+        let Response::Listed { folder, files } = response else {
+            return Err(proxy_error("it sent no list of files"));
+        };
+        if folder != handle.root().stat()?.id() {
+            return Err(proxy_error("it sees a different folder at the same path"));
+        }
+        let entries = files.into_iter();
+        Ok(entries.map(|(path, stat, same_as)| DiskEntry::new(path, stat, same_as)).collect())
+    }
+
+    /// Opens a file, as [`OpenEntry::open`] does.
+    pub(crate) fn open(&self, path: &TreePath, kind: StatKind) -> io::Result<OpenEntry> {
+        let (response, file) = self.call(&Request::Open { path: path.clone(), kind })?;
+        response.into_entry(kind, file)
+    }
+
+    /// Performs a request below the open `root` of the computer.
+    pub(crate) fn call_outside(
+        &self,
+        root: &File,
+        request: OutsideRequest,
+    ) -> io::Result<(Response, Option<File>)> {
+        self.exchange(&Request::Outside(request), Some(root))
+    }
+
+    fn call(&self, request: &Request) -> io::Result<(Response, Option<File>)> {
+        self.exchange(request, None)
+    }
+
+    fn exchange(
+        &self,
+        request: &Request,
+        root: Option<&File>,
+    ) -> io::Result<(Response, Option<File>)> {
+        let bytes = wire::to_bytes(&(&self.folder, request)).map_err(proxy_error)?;
+        self.channel.send(&bytes, root).map_err(proxy_error)?;
+        let (bytes, file) = self.channel.receive().map_err(proxy_error)?;
+        let response: Response = wire::from_bytes(&bytes).map_err(proxy_error)?;
+        if let Response::Failed(error) = response {
+            return Err(io::Error::other(error));
+        }
+        Ok((response, file))
+    }
+}
+
+impl Response {
+    /// Describes an open entry.
+    pub(crate) fn opened(OpenEntry { extended, source }: OpenEntry) -> (Self, Option<File>) {
+        let (target, file) = match source {
+            Source::Link(target) => (Some(target), None),
+            Source::File(file) => (None, Some(file)),
+            Source::Folder | Source::Bytes(_) => (None, None),
+        };
+        (Self::Opened { extended, target }, file)
+    }
+
+    /// Reverses [`Self::opened`]; fails with `NotFound` if the entry has vanished.
+    pub(crate) fn into_entry(self, kind: StatKind, file: Option<File>) -> io::Result<OpenEntry> {
+        let Self::Opened { extended, target } = self else {
+            let has_vanished = matches!(self, Self::Vanished);
+            return Err(if has_vanished { ErrorKind::NotFound.into() } else { no_file() });
+        };
+        let source = match (kind, file, target) {
+            (StatKind::Folder, ..) => Source::Folder,
+            (StatKind::File, Some(file), _) => Source::File(file),
+            (StatKind::Link, _, Some(target)) => Source::Link(target),
+            (StatKind::File | StatKind::Link | StatKind::Special, ..) => return Err(no_file()),
+        };
+        Ok(OpenEntry { extended, source })
+    }
+}
+
+/// Wraps a fault of the proxy. The kind of the error is dropped, so that no scan takes a missing
+/// proxy for a vanished file.
+fn proxy_error(error: impl std::fmt::Display) -> io::Error {
+    io::Error::other(format!("the proxy for the files of containers failed: {error}"))
+}
+
+fn no_file() -> io::Error {
+    proxy_error("it sent no file")
+}

@@ -1,0 +1,190 @@
+//! Files outside of the node's folder: the granted places of data folders, and paths that a person
+//! asks about.
+//!
+//! Each operation starts at the open root folder of the node, which a node without root sends to its
+//! proxy. The proxy thus sees the disks that the node sees at this moment, and keeps none busy.
+
+#[cfg(unix)]
+mod access;
+#[cfg(unix)]
+mod change;
+#[cfg(unix)]
+mod probe;
+
+use std::{
+    fs::File,
+    io::{self, ErrorKind, Read as _, Write as _},
+    path::{Path, PathBuf},
+};
+
+use serde::{Deserialize, Serialize};
+
+#[cfg(unix)]
+pub(crate) use self::access::perform;
+use crate::{
+    FileProxy, OutsidePlace, PathProbe,
+    disk::StatKind,
+    file_proxy::{ProxySession, Response},
+    page::{Attributes, Entry, EntryKind},
+    path::{Bytes, TreePath},
+};
+
+/// Access to the files of this computer, with the rights of the node or of its proxy. All methods
+/// block.
+#[derive(Debug)]
+pub struct OutsideFiles {
+    root: Option<File>,
+    proxy: Option<ProxySession>,
+}
+
+/// Operation on the files of the computer.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum OutsideRequest {
+    Probe { path: PathBuf, max_files: u64 },
+    OpenToRead(PathBuf),
+    OpenToWrite(PathBuf),
+    CreateFolder(PathBuf),
+    InPlace(Box<OutsidePlace>, PlaceOperation),
+}
+
+/// Operation on a place. Paths are those of the tree.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum PlaceOperation {
+    Walk { exclude: Vec<String> },
+    Open(TreePath, StatKind),
+    CheckUnused,
+    Sync,
+    Change(TreePath, EntryChange),
+}
+
+/// Change of one entry of a place.
+#[derive(Debug, Serialize, Deserialize)]
+pub(crate) enum EntryChange {
+    /// Deletes the entry. A folder stays unless it is empty.
+    Remove(SavedState),
+    /// Opens a file for writing; returns none if it has to be replaced.
+    Patch(SavedState),
+    CreateFile,
+    CreateFolder,
+    CreateLink(Bytes),
+    CreateHardLink(TreePath),
+    SetAttributes(Attributes),
+    /// Refuses a file, which the mode of a folder could make a setuid program.
+    SetFolderAttributes(Attributes),
+}
+
+/// State of an entry in the last snapshot. An entry in another state has unsaved changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum SavedState {
+    Folder,
+    Link,
+    File { size: u64, modified: Option<i64> },
+}
+
+impl OutsideFiles {
+    /// Maximum size of a file that [`Self::read`] returns, in bytes: ample for a compose file.
+    const MAX_READ_SIZE: u64 = 1 << 20;
+
+    /// Connects to `proxy`, if there is one.
+    ///
+    /// # Errors
+    ///
+    /// The proxy has ended.
+    pub fn new(proxy: Option<&FileProxy>) -> io::Result<Self> {
+        let root = cfg!(unix).then(|| File::open("/")).transpose()?;
+        Ok(Self { root, proxy: proxy.map(FileProxy::root_session).transpose()? })
+    }
+
+    /// Describes a path, and counts up to `max_files` entries of a folder.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors; a missing path is none.
+    pub fn probe(&self, path: &Path, max_files: u64) -> io::Result<PathProbe> {
+        let (response, _) = self.call(OutsideRequest::Probe { path: path.into(), max_files })?;
+        let Response::Probed(probe) = response else { return Err(ErrorKind::InvalidInput.into()) };
+        Ok(probe)
+    }
+
+    /// Reads a small file. The path must be free of symbolic links.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors, also for a file of more than 1 MiB.
+    pub fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
+        let (_, file) = self.call(OutsideRequest::OpenToRead(path.into()))?;
+
+        let mut bytes = Vec::new();
+        file.ok_or(ErrorKind::NotFound)?.take(Self::MAX_READ_SIZE + 1).read_to_end(&mut bytes)?;
+        if bytes.len() as u64 > Self::MAX_READ_SIZE {
+            return Err(ErrorKind::FileTooLarge.into());
+        }
+        Ok(bytes)
+    }
+
+    /// Overwrites a file, which keeps its inode, or creates one for the owner of its folder.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors, also for a link anywhere in the path. The file may be partly written.
+    pub fn write(&self, path: &Path, bytes: &[u8]) -> io::Result<()> {
+        let (_, file) = self.call(OutsideRequest::OpenToWrite(path.into()))?;
+        let mut file = file.ok_or(ErrorKind::NotFound)?;
+
+        file.write_all(bytes)?;
+        file.set_len(bytes.len() as u64)?;
+        file.sync_all()
+    }
+
+    /// Creates a folder and its parents. The path must be free of symbolic links.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors.
+    pub fn create_folder(&self, path: &Path) -> io::Result<()> {
+        self.call(OutsideRequest::CreateFolder(path.into())).map(drop)
+    }
+
+    /// Checks that no process has a file of `place` open for writing. Only Linux shows that.
+    ///
+    /// # Errors
+    ///
+    /// The error names the process and the file.
+    pub fn check_unused(&self, place: &OutsidePlace) -> io::Result<()> {
+        self.operate(place, PlaceOperation::CheckUnused).map(drop)
+    }
+
+    pub(crate) fn operate(
+        &self,
+        place: &OutsidePlace,
+        operation: PlaceOperation,
+    ) -> io::Result<(Response, Option<File>)> {
+        self.call(OutsideRequest::InPlace(Box::new(place.clone()), operation))
+    }
+
+    fn call(&self, request: OutsideRequest) -> io::Result<(Response, Option<File>)> {
+        let root = self.root.as_ref().ok_or(ErrorKind::Unsupported)?;
+        match &self.proxy {
+            Some(proxy) => proxy.call_outside(root, request),
+            None => perform(root, request),
+        }
+    }
+}
+
+impl SavedState {
+    pub(crate) fn of(entry: &Entry) -> Self {
+        match &entry.kind {
+            EntryKind::Folder => Self::Folder,
+            EntryKind::Link { .. } => Self::Link,
+            EntryKind::File { content, .. } => {
+                Self::File { size: content.size(), modified: entry.attributes.modified }
+            }
+        }
+    }
+}
+
+/// Fails, because this system runs no containers.
+#[cfg(not(unix))]
+pub(crate) fn perform(_: &File, _: OutsideRequest) -> io::Result<(Response, Option<File>)> {
+    Err(ErrorKind::Unsupported.into())
+}

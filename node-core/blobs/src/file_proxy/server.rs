@@ -1,0 +1,130 @@
+//! Side of the proxy that has the rights. As for the node, no path leaves its folder (O4).
+
+use std::{
+    fs::File,
+    io::{self, ErrorKind},
+    path::Path,
+    thread,
+};
+
+use covey_types::wire;
+
+use super::{
+    FileProxy, Request, Response,
+    channel::{Channel, ChannelListener},
+};
+use crate::{
+    ContentError,
+    disk::{self, FolderHandle, Place, Stat, StatKind},
+    excluded_files::move_files,
+    file_proxy::outside,
+    open_entry::OpenEntry,
+    page::FileOwner,
+    path::{Bytes, system_name},
+    walk,
+};
+
+impl FileProxy {
+    /// Runs the proxy for the folders below `root`, until its client is gone. The process must end
+    /// afterwards. `root` must be a canonical path that only the user of the node may enter.
+    ///
+    /// # Errors
+    ///
+    /// The socket cannot be opened.
+    pub fn serve(root: &Path) -> io::Result<()> {
+        let owner = Stat::at(root)?.inode.ok_or(ErrorKind::Unsupported)?.owner;
+        let listener = ChannelListener::bind(root)?;
+        let lifeline = listener.accept()?;
+        let root = root.to_owned();
+        // The threads are detached, and end with the process.
+        drop(thread::spawn(move || {
+            while let Ok(channel) = listener.accept() {
+                let root = root.clone();
+                drop(thread::spawn(move || answer_all(&channel, &root, owner)));
+            }
+        }));
+        let _closed = lifeline.receive();
+        Ok(())
+    }
+}
+
+/// Answers the requests of one connection until it closes; `owner` is the user of the node.
+fn answer_all(channel: &Channel, root: &Path, owner: FileOwner) -> io::Result<()> {
+    loop {
+        let (bytes, sent_root) = channel.receive()?;
+        let (folder, request): (Bytes, Request) =
+            wire::from_bytes(&bytes).map_err(io::Error::other)?;
+        let (response, file) = answer(root, &system_name(&folder.0), request, sent_root, owner)
+            .unwrap_or_else(|error| (Response::Failed(error.to_string()), None));
+        channel.send(&wire::to_bytes(&response).map_err(io::Error::other)?, file.as_ref())?;
+    }
+}
+
+fn answer(
+    root: &Path,
+    folder: &Path,
+    request: Request,
+    sent_root: Option<File>,
+    node_owner: FileOwner,
+) -> Result<(Response, Option<File>), ContentError> {
+    check_inside(root, folder)?;
+    let handle = FolderHandle::open(folder)?;
+    match request {
+        Request::Outside(request) => {
+            let sent_root = sent_root.ok_or_else(|| io::Error::from(ErrorKind::InvalidInput))?;
+            return Ok(outside::perform(&sent_root, request)?);
+        }
+        Request::Walk { exclude } => {
+            let entries = walk::walk(&handle, &exclude)?.into_iter();
+            let files = entries.map(|entry| (entry.path, entry.stat, entry.same_as)).collect();
+            return Ok((Response::Listed { folder: handle.root().stat()?.id(), files }, None));
+        }
+        Request::Open { path, kind } => {
+            return match OpenEntry::open(&handle, &path, kind) {
+                Ok(entry) => Ok(Response::opened(entry)),
+                Err(error) if walk::has_vanished(&error) => Ok((Response::Vanished, None)),
+                Err(error) => Err(error.into()),
+            };
+        }
+        Request::SetOwners(owners) => {
+            for (path, owner) in owners {
+                let place = handle.place(&path)?;
+                set_owner(&place, owner).map_err(|error| error.at(&place.path))?;
+            }
+            disk::sync_volume(folder)?;
+        }
+        Request::Move { to, selection } => {
+            let to = system_name(&to.0);
+            check_inside(root, &to)?;
+            let is_complete = move_files(folder, &to, &selection)?;
+            return Ok((Response::Moved { is_complete }, None));
+        }
+        Request::Reclaim => {
+            for entry in walk::walk(&handle, &[])? {
+                disk::change_owner(&handle.place(&entry.path)?, node_owner)?;
+            }
+            disk::change_owner(&handle.root(), node_owner)?;
+        }
+    }
+    Ok((Response::Done, None))
+}
+
+fn check_inside(root: &Path, folder: &Path) -> Result<(), ContentError> {
+    if folder.canonicalize()?.starts_with(root) {
+        return Ok(());
+    }
+    Err(ContentError::Path { path: folder.display().to_string() })
+}
+
+/// Changes the owner of a file, and keeps its setuid and setgid bits, which the change clears.
+fn set_owner(place: &Place, owner: FileOwner) -> Result<(), ContentError> {
+    let stat = place.stat()?;
+    if stat.inode.is_some_and(|inode| inode.owner == owner) {
+        return Ok(());
+    }
+    disk::change_owner(place, owner)?;
+    if stat.kind != StatKind::Link {
+        disk::set_mode_and_time(place, stat.mode, None)?;
+    }
+    Ok(())
+}

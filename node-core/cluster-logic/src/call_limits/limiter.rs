@@ -1,0 +1,305 @@
+//! Rate limiter of one node.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use covey_types::{ids::Name, time::Instant};
+
+use crate::call_limits::{
+    Bucket, NoMajorityPolicy, Quota, RateLimited, RateReset, RateRule, RateScope, Shortage,
+    TokenGrant,
+};
+
+/// Rate limiter of one node, with a count per rule and caller.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Limiter {
+    counts: BTreeMap<(String, Option<Name>), RateCount>,
+}
+
+/// Count of one rule, for a single caller or for all.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+struct RateCount {
+    /// Bucket of a node rate, or of this node's share of a cluster rate without a majority.
+    bucket: Bucket,
+    grant: GrantedTokens,
+    /// Quota of this node's share, if the latest token of a cluster rate came from `bucket`.
+    last_share: Option<Quota>,
+    passed: u64,
+    refused: u64,
+}
+
+/// Tokens of a cluster rate granted to this node.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+struct GrantedTokens {
+    count: u32,
+    expires: Instant,
+    /// Earliest time of the next request, after the cluster rate was used up.
+    exhausted_until: Instant,
+    /// End of the period in which this node's own share applies, for lack of a majority.
+    no_majority_until: Instant,
+    /// Start and size of the pending request.
+    pending_request: Option<(Instant, u32)>,
+    /// Number of calls that wait for the pending request.
+    waiting: u32,
+    /// Calls admitted since the last request.
+    used: u32,
+}
+
+/// Decision on a call.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TokenDecision {
+    /// Admitted.
+    Passed,
+    /// Refused.
+    Limited(RateLimited),
+    /// The caller must request a batch of tokens from the Raft group, report the result to
+    /// [`Limiter::on_grant`], and retry.
+    Draw(TokenDraw),
+    /// Another caller's request is pending: retry after its completion.
+    Wait,
+}
+
+/// Request for a batch of tokens of a cluster rate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct TokenDraw {
+    /// Number of tokens requested.
+    pub want: u32,
+}
+
+/// Counters of one rule and caller.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct CallerCounters {
+    /// Calls that this node can admit at once.
+    pub remaining: u32,
+    /// Time until the next token.
+    pub next: Duration,
+    /// Time until the full burst is available, for a node rate.
+    pub full_in: Duration,
+    /// Calls admitted since the node started.
+    pub passed: u64,
+    /// Calls refused since the node started.
+    pub refused: u64,
+    /// `true` while no majority is reachable.
+    pub no_majority: bool,
+}
+
+impl Limiter {
+    /// Time for which granted tokens of a cluster rate stay valid.
+    pub const TOKEN_GRANT_TTL: Duration = Duration::from_secs(1);
+    /// Minimum interval between requests for an exhausted rate; tokens refilled in between are
+    /// granted together.
+    const QUOTA_REQUEST_INTERVAL: Duration = Duration::from_millis(50);
+    /// Pause before the next request after a failure to reach a majority.
+    const NO_MAJORITY_RETRY: Duration = Duration::from_millis(500);
+    /// Time after which a request without a reported result is given up.
+    const QUOTA_REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
+    /// Maximum number of tracked pairs of rule and caller.
+    pub const CAPACITY: usize = 10_000;
+
+    /// Takes a token. Without a majority, a cluster rate is divided among `parties` nodes.
+    pub fn take(
+        &mut self,
+        now: Instant,
+        rule: &RateRule,
+        actor: Option<&Name>,
+        parties: u32,
+    ) -> TokenDecision {
+        if !self.can_track(now, rule, actor) {
+            let retry = Self::TOKEN_GRANT_TTL;
+            return TokenDecision::Limited(RateLimited { retry, shortage: Shortage::Room });
+        }
+        let count = self.counts.entry(key(rule, actor)).or_default();
+        let decision = match rule.scope {
+            RateScope::Node => count.take_local(now, &rule.quota),
+            RateScope::Cluster(policy) => count.take_granted(now, &rule.quota, policy, parties),
+        };
+        match decision {
+            TokenDecision::Passed => count.passed += 1,
+            TokenDecision::Limited(_) => count.refused += 1,
+            TokenDecision::Draw(_) | TokenDecision::Wait => {}
+        }
+        decision
+    }
+
+    /// Records the result of a request that began at `since`; `None` reports a missing majority.
+    pub fn on_grant(
+        &mut self,
+        now: Instant,
+        since: Instant,
+        rule: &RateRule,
+        actor: Option<&Name>,
+        grant: Option<TokenGrant>,
+    ) {
+        let Some(count) = self.counts.get_mut(&key(rule, actor)) else { return };
+        let tokens = &mut count.grant;
+        let requested = tokens.pending_request.map_or(1, |(_, want)| want);
+        // The waiting calls retry now. `used` is seeded so that the next request asks for about as
+        // many tokens as there were waiting calls.
+        (tokens.pending_request, tokens.waiting, tokens.used) =
+            (None, 0, tokens.waiting / QUOTA_REQUEST_FACTOR);
+        match grant {
+            Some(TokenGrant { count, next }) => {
+                // The grant was issued after `since`, so the expiry is conservative.
+                (tokens.count, tokens.expires) = (count, since + Self::TOKEN_GRANT_TTL);
+                tokens.no_majority_until = Instant::default();
+                if count < requested {
+                    tokens.exhausted_until = now + next.max(Self::QUOTA_REQUEST_INTERVAL);
+                }
+            }
+            None => tokens.no_majority_until = now + Self::NO_MAJORITY_RETRY,
+        }
+    }
+
+    /// Gives back the token of a call that was admitted but not made. The token of a cluster rate
+    /// goes to the source of the latest token: the grant, or the share of this node.
+    pub fn return_tokens(&mut self, now: Instant, rule: &RateRule, actor: Option<&Name>) {
+        let Some(count) = self.counts.get_mut(&key(rule, actor)) else { return };
+        count.passed = count.passed.saturating_sub(1);
+        let grant = &mut count.grant;
+        if rule.scope == RateScope::Node {
+            count.bucket.return_tokens(&rule.quota, 1);
+        } else if let Some(share) = &count.last_share {
+            count.bucket.return_tokens(share, 1);
+        } else if now < grant.expires {
+            grant.count += 1;
+            grant.used = grant.used.saturating_sub(1);
+        }
+    }
+
+    /// Resets a rate: clears the bucket of this node, and its tokens of a cluster rate.
+    pub fn reset(&mut self, reset: &RateReset) {
+        let is_affected = |(operation, actor): &(String, Option<Name>)| {
+            *operation == reset.operation && (reset.actor.is_none() || *actor == reset.actor)
+        };
+        for (_, count) in self.counts.iter_mut().filter(|(key, _)| is_affected(key)) {
+            let GrantedTokens { pending_request, waiting, no_majority_until, .. } = count.grant;
+            count.bucket = Bucket::default();
+            count.grant = GrantedTokens {
+                pending_request,
+                waiting,
+                no_majority_until,
+                ..GrantedTokens::default()
+            };
+        }
+    }
+
+    /// Returns the counters of a rule for each recent caller.
+    pub fn counters<'a>(
+        &'a self,
+        now: Instant,
+        rule: &'a RateRule,
+    ) -> impl Iterator<Item = (Option<&'a Name>, CallerCounters)> {
+        let rule_counts =
+            self.counts.iter().filter(|((operation, _), _)| *operation == rule.operation);
+        rule_counts.map(move |((_, actor), count)| (actor.as_ref(), count.counters(now, rule)))
+    }
+
+    /// Returns `true` if the caller can be tracked; evicts idle callers at the limit.
+    fn can_track(&mut self, now: Instant, rule: &RateRule, actor: Option<&Name>) -> bool {
+        if self.counts.len() < Self::CAPACITY || self.counts.contains_key(&key(rule, actor)) {
+            return true;
+        }
+        self.counts.retain(|_, count| !count.is_idle(now));
+        self.counts.len() < Self::CAPACITY
+    }
+}
+
+/// Size of a request as a multiple of the tokens used since the previous request. Occasional
+/// callers thus hold few tokens that other nodes need, and frequent callers soon need few requests.
+const QUOTA_REQUEST_FACTOR: u32 = 2;
+
+fn key(rule: &RateRule, actor: Option<&Name>) -> (String, Option<Name>) {
+    (rule.operation.clone(), actor.cloned())
+}
+
+fn nanos(now: Instant) -> u64 {
+    now.0.saturating_mul(1_000)
+}
+
+impl RateCount {
+    fn take_local(&mut self, now: Instant, quota: &Quota) -> TokenDecision {
+        if self.bucket.take(nanos(now), quota, 1) == 1 {
+            return TokenDecision::Passed;
+        }
+        let retry = self.bucket.next(nanos(now), quota);
+        TokenDecision::Limited(RateLimited { retry, shortage: Shortage::Rate })
+    }
+
+    /// Takes one of the granted tokens of a cluster rate, or decides how to obtain more.
+    fn take_granted(
+        &mut self,
+        now: Instant,
+        quota: &Quota,
+        policy: NoMajorityPolicy,
+        parties: u32,
+    ) -> TokenDecision {
+        let tokens = &mut self.grant;
+        if tokens.count > 0 && now < tokens.expires {
+            tokens.count -= 1;
+            tokens.used = tokens.used.saturating_add(1);
+            self.last_share = None;
+            return TokenDecision::Passed;
+        }
+        if now < tokens.no_majority_until {
+            return match policy {
+                NoMajorityPolicy::Open => {
+                    let share = quota.share(parties);
+                    let decision = self.take_local(now, &share);
+                    if decision == TokenDecision::Passed {
+                        self.last_share = Some(share);
+                    }
+                    decision
+                }
+                NoMajorityPolicy::Closed => {
+                    let retry = tokens.no_majority_until.since(now);
+                    TokenDecision::Limited(RateLimited { retry, shortage: Shortage::Majority })
+                }
+            };
+        }
+        if now < tokens.exhausted_until {
+            let retry = tokens.exhausted_until.since(now);
+            return TokenDecision::Limited(RateLimited { retry, shortage: Shortage::Rate });
+        }
+        if tokens
+            .pending_request
+            .is_some_and(|(since, _)| now.since(since) < Limiter::QUOTA_REQUEST_TIMEOUT)
+        {
+            tokens.waiting = tokens.waiting.saturating_add(1);
+            return TokenDecision::Wait;
+        }
+        // After a long pause, the earlier use says nothing about the demand.
+        if now.since(tokens.expires) > Limiter::TOKEN_GRANT_TTL {
+            tokens.used = 0;
+        }
+        let want = tokens.used.saturating_mul(QUOTA_REQUEST_FACTOR).saturating_add(1);
+        let want =
+            want.min(quota.refilled_within(Limiter::TOKEN_GRANT_TTL).max(1)).min(quota.burst);
+        (tokens.pending_request, tokens.used) = (Some((now, want)), 0);
+        TokenDecision::Draw(TokenDraw { want })
+    }
+
+    fn counters(&self, now: Instant, rule: &RateRule) -> CallerCounters {
+        let Self { bucket, grant: tokens, passed, refused, .. } = *self;
+        let no_majority = now < tokens.no_majority_until;
+        let (remaining, next) = match rule.scope {
+            RateScope::Node => {
+                (bucket.available(nanos(now), &rule.quota), bucket.next(nanos(now), &rule.quota))
+            }
+            RateScope::Cluster(_) if now < tokens.expires => {
+                (tokens.count, tokens.exhausted_until.since(now))
+            }
+            RateScope::Cluster(_) => (0, tokens.exhausted_until.since(now)),
+        };
+        let full_in = bucket.full_in(nanos(now));
+        CallerCounters { remaining, next, full_in, passed, refused, no_majority }
+    }
+
+    fn is_idle(&self, now: Instant) -> bool {
+        let GrantedTokens { expires, exhausted_until, no_majority_until, pending_request, .. } =
+            self.grant;
+        let is_grant_idle = expires <= now
+            && exhausted_until <= now
+            && no_majority_until <= now
+            && pending_request.is_none();
+        self.bucket.is_full(nanos(now)) && is_grant_idle
+    }
+}

@@ -1,0 +1,199 @@
+//! Allowances: credits that an account is issued at regular intervals.
+//!
+//! The user of every node gets a default allowance, which begins with the first bid or reservation.
+//! A cluster that uses neither thus has an empty ledger.
+//!
+//! Intervals are by the Raft clock, so no wrong wall clock issues credits.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use covey_types::{DurationExt as _, account::Account, credits::Credits, event::EventKind};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use crate::market::{
+    Ledger, ProposalOrigin,
+    ledger::{LedgerCommand, LedgerError},
+};
+
+/// Replicated state: the allowance of each account that has one. An ended allowance of a user
+/// stays with an amount of zero, so that the default does not replace it.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Allowances(BTreeMap<Account, Allowance>);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Allowance {
+    amount: Credits,
+    interval: Duration,
+    /// Raft clock of the next payment, in nanoseconds.
+    next: u64,
+}
+
+/// Command about allowances.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AllowanceCommand {
+    /// Sets the allowance of an account, or ends it with an amount of zero; reserved for admins. A
+    /// new allowance is paid at once.
+    Set { to: Account, amount: Credits, interval: Duration },
+    /// Pays an allowance if the payment is due; proposed by the steward.
+    Pay { to: Account },
+    /// Begins the default allowance of the proposing node's user, unless that user ever had one.
+    Begin,
+}
+
+/// Allowance, for display.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+pub struct AllowanceView {
+    pub account: Account,
+    pub amount: Credits,
+    /// Interval between two payments, in milliseconds.
+    pub interval_ms: u64,
+    /// Time until the next payment, in milliseconds; `None` if the first bid brings it.
+    pub next_in_ms: Option<u64>,
+    /// Credits of the account, with its holds, beyond which the allowance adds none.
+    pub limit: Credits,
+}
+
+impl Allowances {
+    /// Maximum number of allowances.
+    pub const CAPACITY: usize = 1_000;
+    /// Number of payments that an account can save up. Without a limit, a member that was away for
+    /// months would win every auction for weeks.
+    pub const MAX_SAVED: u64 = 3;
+    /// Credits of the default allowance: enough for a few contested evenings.
+    const DEFAULT_AMOUNT: u64 = 100;
+    /// Interval of the default allowance.
+    const DEFAULT_INTERVAL: Duration = Duration::from_hours(7 * 24);
+    /// Minimum interval between two payments.
+    const MIN_INTERVAL: Duration = Duration::from_mins(1);
+    /// Maximum interval between two payments.
+    const MAX_INTERVAL: Duration = Duration::from_hours(31 * 24);
+
+    /// Returns the Raft clock of the next payment to each account, in nanoseconds.
+    pub fn schedule(&self) -> impl Iterator<Item = (u64, &Account)> {
+        let running = self.0.iter().filter(|(_, allowance)| !allowance.amount.is_zero());
+        running.map(|(account, allowance)| (allowance.next, account))
+    }
+
+    /// Returns all allowances for display at `clock`, with those that `users` have yet to begin.
+    #[must_use]
+    pub fn views(&self, clock: u64, users: &[Account]) -> Vec<AllowanceView> {
+        let default = Allowance::default_at(clock);
+        let pending = users.iter().filter(|user| !self.contains(user)).map(|user| (user, &default));
+        let view = |(account, allowance): (&Account, &Allowance)| AllowanceView {
+            account: account.clone(),
+            amount: allowance.amount,
+            interval_ms: allowance.interval.saturating_millis(),
+            next_in_ms: self
+                .contains(account)
+                .then(|| allowance.next.saturating_sub(clock) / 1_000_000),
+            limit: allowance.limit(),
+        };
+        self.0.iter().chain(pending).map(view).filter(|view| !view.amount.is_zero()).collect()
+    }
+
+    /// Returns `true` if an account has an allowance, or is a user whose allowance was ended.
+    #[must_use]
+    pub fn contains(&self, account: &Account) -> bool {
+        self.0.contains_key(account)
+    }
+
+    pub(super) fn remove(&mut self, account: &Account) {
+        self.0.remove(account);
+    }
+
+    /// Applies a command, and appends its events to `events`.
+    pub(super) fn apply(
+        &mut self,
+        ledger: &mut Ledger,
+        origin: &ProposalOrigin,
+        command: AllowanceCommand,
+        events: &mut Vec<EventKind>,
+    ) -> Result<(), LedgerError> {
+        match command {
+            AllowanceCommand::Begin => {
+                let to = Account::Owner(origin.by);
+                if !self.contains(&to) {
+                    let allowance = Allowance::default_at(origin.clock);
+                    self.check(&to, allowance.interval)?;
+                    allowance.pay(ledger, origin, &to, events)?;
+                    self.0.insert(to, allowance);
+                }
+            }
+            AllowanceCommand::Set { to: to @ Account::Agent(_), amount, .. }
+                if amount.is_zero() =>
+            {
+                self.remove(&to);
+            }
+            AllowanceCommand::Set { to, amount, interval } => {
+                self.check(&to, interval)?;
+                let next = origin.clock.saturating_add(interval.saturating_nanos());
+                let mut allowance = Allowance { amount, interval, next };
+                match self.0.get(&to).filter(|previous| !previous.amount.is_zero()) {
+                    Some(previous) => allowance.next = next.min(previous.next),
+                    None => allowance.pay(ledger, origin, &to, events)?,
+                }
+                self.0.insert(to, allowance);
+            }
+            AllowanceCommand::Pay { to } => {
+                let due = self.0.get_mut(&to).filter(|allowance| allowance.next <= origin.clock);
+                if let Some(allowance) = due {
+                    // A full ledger costs this payment. The steward would repeat a rejected
+                    // command without end.
+                    let _outcome = allowance.pay(ledger, origin, &to, events);
+                    allowance.next =
+                        origin.clock.saturating_add(allowance.interval.saturating_nanos());
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn check(&self, to: &Account, interval: Duration) -> Result<(), LedgerError> {
+        if !matches!(to, Account::Owner(_) | Account::Agent(_)) {
+            return Err(LedgerError::NotPayable { account: to.clone() });
+        }
+        if !(Self::MIN_INTERVAL..=Self::MAX_INTERVAL).contains(&interval) {
+            return Err(LedgerError::Interval);
+        }
+        if self.0.len() >= Self::CAPACITY && !self.contains(to) {
+            return Err(LedgerError::Full { capacity: Self::CAPACITY });
+        }
+        Ok(())
+    }
+}
+
+impl Allowance {
+    /// Returns the default allowance that begins at `clock`.
+    fn default_at(clock: u64) -> Self {
+        let amount = Credits::new(Allowances::DEFAULT_AMOUNT).unwrap_or_default();
+        let interval = Allowances::DEFAULT_INTERVAL;
+        Self { amount, interval, next: clock.saturating_add(interval.saturating_nanos()) }
+    }
+
+    fn limit(&self) -> Credits {
+        Credits::new(self.amount.get().saturating_mul(Allowances::MAX_SAVED))
+            .unwrap_or(Credits::MAX)
+    }
+
+    /// Issues one payment, as far as the account stays within the limit. Holds count, because they
+    /// may return.
+    fn pay(
+        &self,
+        ledger: &mut Ledger,
+        origin: &ProposalOrigin,
+        to: &Account,
+        events: &mut Vec<EventKind>,
+    ) -> Result<(), LedgerError> {
+        let balance = Credits::new(ledger.balance(to).unsigned_abs()).unwrap_or(Credits::MAX);
+        let holds = ledger.holds().filter(|(_, hold)| hold.from == *to);
+        let room = holds.fold(self.limit().saturating_sub(balance), |room, (_, hold)| {
+            room.saturating_sub(hold.amount)
+        });
+        let amount = self.amount.min(room);
+        if !amount.is_zero() {
+            ledger.apply(origin, LedgerCommand::Issue { to: to.clone(), amount }, events)?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,351 @@
+//! Sealed bids with a commit phase and a reveal phase, common to both sealed kinds.
+//!
+//! A commitment is a hash that hides the amount. The deposit does not disclose the amount either:
+//! it is a tenth of the bidder's balance, and thus at least a tenth of any affordable bid. After
+//! the commit phase, bidders reveal their bids within a window. Amounts are published and held at
+//! the end of the window, in a single entry, so no bidder can choose to reveal based on competing
+//! bids. An unrevealed bid costs a tenth of the highest bid.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    marker::PhantomData,
+};
+
+use covey_types::{account::Account, credits::Credits};
+use serde::{Deserialize, Serialize};
+use sha2::{Digest as _, Sha256};
+
+use crate::market::auction::{
+    AuctionBidsView, AuctionError, AuctionKind, AuctionOffer, AuctionOptionSpec, AuctionOptions,
+    AuctionOutcome, AuctionPhase, BidRow, BidState, Mechanism, OfferTaken, ledger::AuctionLedger,
+};
+
+/// Options of both kinds.
+pub(super) const OPTIONS: &[AuctionOptionSpec] = &[
+    AuctionOptionSpec::credits("reserve", Some(0), "Minimum price."),
+    AuctionOptionSpec::ms("reveal", 10_000, 100, 86_400_000, "Duration of the reveal phase."),
+];
+
+/// Offer types of both kinds.
+pub(super) const OFFERS: &[&str] = &["commit", "reveal"];
+
+/// Returns the commitment to a sealed bid, which programs and browsers can compute as well.
+///
+/// The commitment is the SHA-256 of five lines of text, each ended by a line feed:
+/// `covey sealed bid 1`, the number of the auction, the account of the bidder, the amount, and the
+/// 32 bytes of the nonce as 64 hexadecimal digits in lower case. The nonce must be random: it alone
+/// keeps the amount secret.
+#[must_use]
+pub fn commitment(auction: u64, bidder: &Account, amount: Credits, nonce: &[u8; 32]) -> [u8; 32] {
+    let mut hasher = Sha256::new();
+    hasher.update(format!("covey sealed bid 1\n{auction}\n{bidder}\n{amount}\n"));
+    hasher.update(covey_types::ids::hex(nonce));
+    hasher.update("\n");
+    hasher.finalize().into()
+}
+
+/// Returns a tenth of the amount, rounded up; at least one credit.
+fn tenth(amount: Credits) -> Credits {
+    Credits::new(amount.get().div_ceil(10)).unwrap_or_default().max(Credits::ONE)
+}
+
+/// Function that computes the price from the winning bid, the second-highest bid and the reserve.
+type PriceFunction = fn(Credits, Option<Credits>, Credits) -> Credits;
+
+/// Pricing rule of a sealed kind.
+#[expect(unnameable_types, reason = "kinds are named, each in its own file")]
+pub trait Pricing {
+    /// Description of the kind.
+    const KIND: &'static AuctionKind;
+
+    /// Returns the price from the winning bid, the second-highest bid and the reserve.
+    fn price(bid: Credits, next: Option<Credits>, reserve: Credits) -> Credits;
+}
+
+/// State of an auction with sealed bids.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[expect(unnameable_types, reason = "kinds are named, each in its own file")]
+pub struct SealedBids<P>(Sealed, PhantomData<P>);
+
+impl<P: Pricing> Mechanism for SealedBids<P> {
+    fn kind(&self) -> &'static AuctionKind {
+        P::KIND
+    }
+
+    fn open(options: &AuctionOptions, opened: u64, closes: u64) -> Result<Self, AuctionError> {
+        let sealed = Sealed {
+            reserve: options.credits("reserve"),
+            reveal: options.nanos("reveal"),
+            opened,
+            closes,
+            revealing: false,
+            envelopes: Vec::new(),
+            index_by_bidder: BTreeMap::new(),
+        };
+        Ok(Self(sealed, PhantomData))
+    }
+
+    fn apply_offer(
+        &mut self,
+        ledger: &mut AuctionLedger<'_>,
+        bidder: &Account,
+        offer: &AuctionOffer,
+    ) -> Result<(OfferTaken, Option<AuctionOutcome>), AuctionError> {
+        let response = match offer {
+            AuctionOffer::Commit(commitment) => self.0.commit(ledger, bidder, *commitment)?,
+            AuctionOffer::Reveal { amount, nonce } => {
+                self.0.reveal(ledger, bidder, *amount, nonce)?
+            }
+            AuctionOffer::Bid(_) | AuctionOffer::Accept(_) => {
+                return Err(P::KIND.wrong_offer_error(offer));
+            }
+        };
+        Ok((response, None))
+    }
+
+    fn phase(&self) -> AuctionPhase {
+        if self.0.revealing { AuctionPhase::Revealing } else { AuctionPhase::Open }
+    }
+
+    fn closes(&self) -> u64 {
+        self.0.closes
+    }
+
+    /// Returns the deadline of the phase; zero once all bids are revealed, to end the phase at
+    /// once.
+    fn due(&self) -> u64 {
+        let all_revealed =
+            self.0.revealing && !self.0.envelopes.iter().any(Envelope::is_unrevealed);
+        if all_revealed { 0 } else { self.0.closes }
+    }
+
+    fn end_phase(&mut self, ledger: &mut AuctionLedger<'_>) -> Option<AuctionOutcome> {
+        if self.0.revealing || self.0.envelopes.is_empty() {
+            return Some(self.0.settle(ledger, P::price));
+        }
+        self.0.revealing = true;
+        self.0.closes = ledger.clock().saturating_add(self.0.reveal);
+        None
+    }
+
+    fn refund(&mut self, ledger: &mut AuctionLedger<'_>) -> AuctionOutcome {
+        let mut outcome = AuctionOutcome::default();
+        for envelope in &mut self.0.envelopes {
+            if let SealedCommitment::Closed { hold } | SealedCommitment::Open { hold, .. } =
+                envelope.seal
+            {
+                ledger.refund(&mut outcome, hold);
+                envelope.seal = SealedCommitment::Returned;
+            }
+        }
+        outcome
+    }
+
+    fn current_price(&self, _clock: u64) -> Option<Credits> {
+        None
+    }
+
+    fn bids(&self) -> u64 {
+        self.0.envelopes.len() as u64
+    }
+
+    fn unrevealed_commitment(&self, account: &Account) -> Option<[u8; 32]> {
+        let envelope = self.0.envelopes.get(*self.0.index_by_bidder.get(account)?)?;
+        envelope.is_unrevealed().then_some(envelope.commitment)
+    }
+
+    fn view(&self, _clock: u64) -> AuctionBidsView {
+        let row = |(position, envelope): (u64, &Envelope)| {
+            let (amount, state) = envelope.view();
+            BidRow {
+                position,
+                bidder: envelope.bidder.clone(),
+                amount,
+                after_ms: envelope.at.saturating_sub(self.0.opened) / 1_000_000,
+                state,
+            }
+        };
+        AuctionBidsView::Sealed {
+            reserve: self.0.reserve,
+            reveal_ms: self.0.reveal / 1_000_000,
+            rows: (1..).zip(&self.0.envelopes).map(row).collect(),
+        }
+    }
+}
+
+/// Sealed bids of an auction, independent of the pricing rule.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Sealed {
+    reserve: Credits,
+    /// Duration of the reveal phase, in nanoseconds.
+    reveal: u64,
+    opened: u64,
+    /// Deadline of the current phase.
+    closes: u64,
+    revealing: bool,
+    /// Bids in the order of commitments.
+    envelopes: Vec<Envelope>,
+    /// Index of each bidder in `envelopes`.
+    index_by_bidder: BTreeMap<Account, usize>,
+}
+
+/// Sealed bid of one bidder.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Envelope {
+    bidder: Account,
+    commitment: [u8; 32],
+    at: u64,
+    seal: SealedCommitment,
+}
+
+/// State of a sealed bid.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+enum SealedCommitment {
+    /// Unrevealed; the deposit is on hold.
+    Closed { hold: u64 },
+    /// Revealed during the reveal phase; the deposit is on hold.
+    Open { amount: Credits, hold: u64 },
+    /// Below the reserve.
+    Below { amount: Credits },
+    /// Not revealed in time, or no longer covered by the balance.
+    Forfeited,
+    /// Released when the auction was cancelled.
+    Returned,
+    /// Settled at the end of the auction.
+    Done { amount: Credits, won: bool },
+}
+
+impl Sealed {
+    /// Maximum number of bids in an auction.
+    const CAPACITY: usize = 500;
+
+    fn commit(
+        &mut self,
+        ledger: &mut AuctionLedger<'_>,
+        bidder: &Account,
+        commitment: [u8; 32],
+    ) -> Result<OfferTaken, AuctionError> {
+        if self.revealing {
+            return Err(AuctionError::PhaseEnded { auction: ledger.auction() });
+        }
+        if self.index_by_bidder.contains_key(bidder) {
+            return Err(AuctionError::AlreadyCommitted { account: bidder.clone() });
+        }
+        if self.envelopes.len() >= Self::CAPACITY {
+            return Err(AuctionError::Full { capacity: Self::CAPACITY });
+        }
+        let deposit = tenth(ledger.balance(bidder));
+        let hold = ledger.hold(bidder, deposit)?;
+        self.index_by_bidder.insert(bidder.clone(), self.envelopes.len());
+        let bidder = bidder.clone();
+        let at = ledger.clock();
+        self.envelopes.push(Envelope {
+            bidder,
+            commitment,
+            at,
+            seal: SealedCommitment::Closed { hold },
+        });
+        Ok(OfferTaken::Committed { position: self.envelopes.len() as u64, deposit })
+    }
+
+    fn reveal(
+        &mut self,
+        ledger: &mut AuctionLedger<'_>,
+        bidder: &Account,
+        amount: Credits,
+        nonce: &[u8; 32],
+    ) -> Result<OfferTaken, AuctionError> {
+        let account = || bidder.clone();
+        if !self.revealing {
+            return Err(AuctionError::RevealNotStarted { auction: ledger.auction() });
+        }
+        let index = self.index_by_bidder.get(bidder);
+        let Some(envelope) = index.and_then(|index| self.envelopes.get_mut(*index)) else {
+            return Err(AuctionError::NotCommitted { account: account() });
+        };
+        let SealedCommitment::Closed { hold } = envelope.seal else {
+            return Err(AuctionError::AlreadyRevealed { account: account() });
+        };
+        let computed_commitment = commitment(ledger.auction(), bidder, amount, nonce);
+        if computed_commitment != envelope.commitment || amount.is_zero() {
+            return Err(AuctionError::RevealMismatch { account: account() });
+        }
+        ledger.check_can_pay(hold, amount)?;
+        let deposit = ledger.held_credits(hold);
+        if tenth(amount) > deposit {
+            return Err(AuctionError::DepositTooLow { deposit, amount });
+        }
+        envelope.seal = SealedCommitment::Open { amount, hold };
+        Ok(OfferTaken::Revealed)
+    }
+
+    /// Settles the auction: the highest bid wins, and the earliest commitment breaks ties.
+    fn settle(&mut self, ledger: &mut AuctionLedger<'_>, price: PriceFunction) -> AuctionOutcome {
+        let mut outcome = AuctionOutcome::default();
+        let covered_bid = |(index, envelope): (usize, &Envelope)| match envelope.seal {
+            // The bidder may have spent the credits since the reveal.
+            SealedCommitment::Open { amount, hold } => {
+                ledger.check_can_pay(hold, amount).ok().map(|()| (index, amount))
+            }
+            SealedCommitment::Closed { .. }
+            | SealedCommitment::Below { .. }
+            | SealedCommitment::Forfeited
+            | SealedCommitment::Returned
+            | SealedCommitment::Done { .. } => None,
+        };
+        let mut bids: Vec<(usize, Credits)> =
+            self.envelopes.iter().enumerate().filter_map(covered_bid).collect();
+        let highest = bids.iter().map(|(_, amount)| *amount).max().unwrap_or_default();
+        let fee = tenth(highest.max(self.reserve));
+        let covered_indexes: BTreeSet<usize> = bids.iter().map(|(index, _)| *index).collect();
+        bids.retain(|(_, amount)| *amount >= self.reserve);
+        bids.sort_by_key(|(index, amount)| (std::cmp::Reverse(*amount), *index));
+        let second_bid = bids.get(1).map(|(_, amount)| *amount);
+        let winner_index = bids.first().map(|(index, _)| *index);
+        for (index, envelope) in self.envelopes.iter_mut().enumerate() {
+            match envelope.seal {
+                SealedCommitment::Open { amount, hold } if Some(index) == winner_index => {
+                    let price = price(amount, second_bid, self.reserve);
+                    let hold = ledger.replace_hold(hold, amount);
+                    ledger.sell(&mut outcome, hold, amount, price);
+                    envelope.seal = SealedCommitment::Done { amount, won: true };
+                }
+                SealedCommitment::Open { amount, hold } if covered_indexes.contains(&index) => {
+                    ledger.refund(&mut outcome, hold);
+                    let is_below_reserve = amount < self.reserve;
+                    let outbid = SealedCommitment::Done { amount, won: false };
+                    envelope.seal =
+                        if is_below_reserve { SealedCommitment::Below { amount } } else { outbid };
+                }
+                SealedCommitment::Open { hold, .. } | SealedCommitment::Closed { hold } => {
+                    ledger.forfeit(&mut outcome, hold, fee);
+                    envelope.seal = SealedCommitment::Forfeited;
+                }
+                SealedCommitment::Below { .. }
+                | SealedCommitment::Forfeited
+                | SealedCommitment::Returned
+                | SealedCommitment::Done { .. } => {}
+            }
+        }
+        outcome
+    }
+}
+
+impl Envelope {
+    fn is_unrevealed(&self) -> bool {
+        matches!(self.seal, SealedCommitment::Closed { .. })
+    }
+
+    /// Returns the amount, if it may be shown yet, and the state of the bid.
+    fn view(&self) -> (Option<Credits>, BidState) {
+        match self.seal {
+            SealedCommitment::Closed { .. } => (None, BidState::Sealed),
+            SealedCommitment::Open { .. } => (None, BidState::Revealed),
+            SealedCommitment::Below { amount } => (Some(amount), BidState::BelowReserve),
+            SealedCommitment::Forfeited => (None, BidState::Forfeited),
+            SealedCommitment::Returned => (None, BidState::Returned),
+            SealedCommitment::Done { amount, won: true } => (Some(amount), BidState::Won),
+            SealedCommitment::Done { amount, won: false } => (Some(amount), BidState::Outbid),
+        }
+    }
+}

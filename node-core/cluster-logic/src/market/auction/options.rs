@@ -1,0 +1,111 @@
+//! Options of auction kinds: integers with a name, a unit and a range.
+
+use std::{collections::BTreeMap, time::Duration};
+
+use covey_types::{DurationExt as _, credits::Credits};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use crate::market::auction::{AuctionError, AuctionKind};
+
+/// Option of an auction kind. The command line, the panel's form and the documentation are derived
+/// from it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct AuctionOptionSpec {
+    pub name: &'static str,
+    pub unit: AuctionUnit,
+    /// Default value; `None` if the option is required.
+    pub default: Option<u64>,
+    /// Minimum.
+    pub min: u64,
+    /// Maximum.
+    pub max: u64,
+    /// Description, in a sentence.
+    pub doc: &'static str,
+}
+
+/// Unit of an option.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
+#[serde(rename_all = "snake_case")]
+pub enum AuctionUnit {
+    /// Credits.
+    Credits,
+    /// Milliseconds.
+    Ms,
+}
+
+impl AuctionOptionSpec {
+    /// Defines an amount of credits; required without a default.
+    #[must_use]
+    pub const fn credits(name: &'static str, default: Option<u64>, doc: &'static str) -> Self {
+        // Zero is valid only for an option whose default is zero.
+        let min = if let Some(min @ 0) = default { min } else { 1 };
+        // The largest integer that JavaScript represents exactly.
+        let max = (1 << 53) - 1;
+        Self { name, unit: AuctionUnit::Credits, default, min, max, doc }
+    }
+
+    /// Defines a duration.
+    #[must_use]
+    pub const fn ms(
+        name: &'static str,
+        default: u64,
+        min: u64,
+        max: u64,
+        doc: &'static str,
+    ) -> Self {
+        Self { name, unit: AuctionUnit::Ms, default: Some(default), min, max, doc }
+    }
+}
+
+/// Validated option values, with defaults.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct AuctionOptions(BTreeMap<&'static str, u64>);
+
+impl AuctionOptions {
+    /// Validates the given options of a kind, and adds defaults.
+    ///
+    /// # Errors
+    ///
+    /// [`AuctionError::UnknownOption`] and [`AuctionError::OptionOutOfRange`].
+    pub fn new(
+        kind: &AuctionKind,
+        requested: &BTreeMap<String, u64>,
+    ) -> Result<Self, AuctionError> {
+        let is_known = |name: &String| kind.options.iter().any(|option| option.name == name);
+        if let Some(option) = requested.keys().find(|name| !is_known(name)) {
+            return Err(AuctionError::UnknownOption {
+                kind: kind.name.to_owned(),
+                option: option.clone(),
+            });
+        }
+        let mut values = BTreeMap::new();
+        for option in kind.options {
+            let value = requested.get(option.name).copied().or(option.default);
+            let bounds = option.min..=option.max;
+            let Some(value) = value.filter(|value| bounds.contains(value)) else {
+                return Err(AuctionError::OptionOutOfRange {
+                    option: option.name.to_owned(),
+                    value: requested.get(option.name).copied().unwrap_or_default(),
+                    min: option.min,
+                    max: option.max,
+                });
+            };
+            values.insert(option.name, value);
+        }
+        Ok(Self(values))
+    }
+
+    /// Returns an option as credits.
+    #[must_use]
+    pub fn credits(&self, name: &str) -> Credits {
+        self.0.get(name).and_then(|value| Credits::new(*value).ok()).unwrap_or_default()
+    }
+
+    /// Returns a duration in nanoseconds.
+    #[must_use]
+    pub fn nanos(&self, name: &str) -> u64 {
+        let ms = self.0.get(name).copied().unwrap_or_default();
+        Duration::from_millis(ms).saturating_nanos()
+    }
+}

@@ -1,0 +1,154 @@
+//! Commands of the economics, their responses and errors.
+
+use covey_types::{
+    account::Account,
+    certificate::Role,
+    ids::{Epoch, Name, NodeId},
+    time::Wall,
+};
+use serde::{Deserialize, Serialize};
+use ts_rs::TS;
+
+use crate::market::{
+    allowance::AllowanceCommand,
+    auction, ledger,
+    reservation::{ReservationCommand, ReservationError},
+};
+
+/// Command for the ledger or an auction.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum EconomicsCommand {
+    /// Ledger command.
+    Ledger(ledger::LedgerCommand),
+    /// Auction command.
+    Auction(auction::AuctionCommand),
+    /// Closes the account of a removed agent: its balance, its holds, holds in its favour, and the
+    /// proceeds of its auctions pass to the owner.
+    Close {
+        agent: Name,
+        /// Node of the user who started the agent; verified by the leader.
+        owner: NodeId,
+    },
+    /// Command about reservations.
+    Reservation(ReservationCommand),
+    /// Command about allowances.
+    Allowance(AllowanceCommand),
+}
+
+impl EconomicsCommand {
+    /// Returns the least role that may propose the command.
+    #[must_use]
+    pub fn required_role(&self) -> Role {
+        match self {
+            Self::Ledger(ledger::LedgerCommand::Issue { .. })
+            | Self::Allowance(AllowanceCommand::Set { .. }) => Role::Admin,
+            Self::Close { .. }
+            | Self::Reservation(
+                ReservationCommand::Reserve(_) | ReservationCommand::Cancel { .. },
+            ) => Role::Operator,
+            Self::Ledger(_) | Self::Auction(_) | Self::Reservation(_) | Self::Allowance(_) => {
+                Role::Worker
+            }
+        }
+    }
+
+    /// Returns the parties on whose behalf the command is made; empty for commands of a node or an
+    /// admin.
+    pub(crate) fn parties_mut(&mut self) -> Vec<&mut Party> {
+        use auction::AuctionCommand as Auction;
+        use ledger::LedgerCommand as Ledger;
+        match self {
+            Self::Ledger(
+                Ledger::Transfer { from: party, .. }
+                | Ledger::Hold { from: party, .. }
+                | Ledger::Capture { by: party, .. }
+                | Ledger::Release { by: party, .. },
+            )
+            | Self::Auction(
+                Auction::Create { seller: party, .. }
+                | Auction::Close { seller: party, .. }
+                | Auction::Cancel { seller: party, .. },
+            ) => vec![party],
+            Self::Auction(Auction::Offer { offers, .. }) => {
+                offers.iter_mut().map(|(party, _)| party).collect()
+            }
+            Self::Ledger(Ledger::Issue { .. } | Ledger::Expire { .. })
+            | Self::Auction(Auction::Proceed { .. } | Auction::Asked { .. })
+            | Self::Close { .. }
+            | Self::Reservation(_)
+            | Self::Allowance(_) => Vec::new(),
+        }
+    }
+}
+
+/// Response to an applied command.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum EconomicsResponse {
+    /// Ledger response.
+    Ledger(ledger::LedgerResponse),
+    /// Auction response.
+    Auction(auction::AuctionResponse),
+    /// Numbers of the user's reservations in the requested span, and of the open auctions there.
+    Reserved { reservations: Vec<u64>, auctions: Vec<u64> },
+    /// The change of a reservation or an allowance was recorded.
+    Recorded,
+}
+
+/// Error of a command. Every node computes the same error, and the state is unchanged.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS, thiserror::Error)]
+#[serde(rename_all = "snake_case")]
+pub enum EconomicsError {
+    /// Ledger error.
+    #[error(transparent)]
+    Ledger(#[from] ledger::LedgerError),
+    /// Auction error.
+    #[error(transparent)]
+    Auction(#[from] auction::AuctionError),
+    /// Error of a reservation.
+    #[error(transparent)]
+    Reservation(#[from] ReservationError),
+}
+
+/// Result of a command; an error leaves the state unchanged.
+pub type EconomicsResult = Result<EconomicsResponse, EconomicsError>;
+
+/// Party that the proposing node acts for.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub enum Party {
+    /// The owner of the node.
+    Owner,
+    /// An instance of an agent on the node.
+    Agent { name: Name, epoch: Epoch },
+}
+
+impl Party {
+    /// Returns the account of the party on `node`.
+    #[must_use]
+    pub fn account(&self, node: NodeId) -> Account {
+        match self {
+            Self::Owner => Account::Owner(node),
+            Self::Agent { name, .. } => Account::Agent(name.clone()),
+        }
+    }
+}
+
+/// Origin and time of a proposal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ProposalOrigin {
+    /// Number of the proposal in the log.
+    pub number: u64,
+    /// Proposing node.
+    pub by: NodeId,
+    /// Wall clock of that node, for display and for the spans of reservations.
+    pub at: Wall,
+    /// Raft clock in nanoseconds, for deadlines.
+    pub clock: u64,
+}
+
+from_commands! {
+    EconomicsCommand:
+    Ledger(ledger::LedgerCommand),
+    Auction(auction::AuctionCommand),
+    Reservation(ReservationCommand),
+    Allowance(AllowanceCommand),
+}

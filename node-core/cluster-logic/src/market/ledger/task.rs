@@ -1,0 +1,73 @@
+//! Holds for tasks, which end with the task and cannot be captured directly.
+
+use std::collections::BTreeMap;
+
+use covey_types::{account::Account, credits::Credits};
+
+use crate::market::{
+    Ledger, Party, ProposalOrigin,
+    ledger::{CreditHold, CreditHoldEnd, LedgerError, PostingReason},
+};
+
+impl Ledger {
+    /// Checks that a hold can be created for each pair of party and amount in `claims`.
+    ///
+    /// # Errors
+    ///
+    /// [`LedgerError::StaleInstance`], [`LedgerError::WrongNode`], [`LedgerError::Insufficient`] for
+    /// the sum of a party's claims, and [`LedgerError::Full`].
+    pub(crate) fn check_holds(
+        &self,
+        origin: &ProposalOrigin,
+        claims: &[(Party, Credits)],
+    ) -> Result<(), LedgerError> {
+        let mut sums: BTreeMap<Account, Credits> = BTreeMap::new();
+        for (party, amount) in claims {
+            let sum = sums.entry(self.account_of(origin.by, party)?).or_default();
+            // Saturating is safe, because no balance exceeds `Credits::MAX`.
+            *sum = sum.checked_add(*amount).unwrap_or(Credits::MAX);
+        }
+        for (account, sum) in &sums {
+            self.check_balance(account, *sum)?;
+        }
+        if self.holds.len().saturating_add(claims.len()) > Self::MAX_HOLDS {
+            return Err(LedgerError::Full { capacity: Self::MAX_HOLDS });
+        }
+        Ok(())
+    }
+
+    /// Creates the hold for a task that [`Self::check_holds`] has allowed.
+    pub(crate) fn hold_price(
+        &mut self,
+        origin: &ProposalOrigin,
+        task: u64,
+        party: &Party,
+        amount: Credits,
+    ) {
+        self.record_instance(origin.by, party);
+        let from = party.account(origin.by);
+        let hold =
+            self.create_hold(origin, CreditHold { from, amount, end: CreditHoldEnd::Task(task) });
+        self.task_holds.insert(task, hold);
+    }
+
+    /// Pays a completed task: `to` receives the price, and the rest of the hold is released.
+    pub(crate) fn pay_task(
+        &mut self,
+        origin: &ProposalOrigin,
+        task: u64,
+        to: Account,
+        price: Credits,
+    ) {
+        if let Some(hold) = self.task_holds.remove(&task) {
+            self.capture(origin, hold, PostingReason::Captured, to, price);
+        }
+    }
+
+    /// Releases the hold of a task that failed or was cancelled.
+    pub(crate) fn release_task_hold(&mut self, origin: &ProposalOrigin, task: u64) {
+        if let Some(hold) = self.task_holds.remove(&task) {
+            self.release(origin, hold);
+        }
+    }
+}

@@ -1,0 +1,81 @@
+//! Task queues: distribution of tasks to agents with the required capabilities.
+//!
+//! Tasks that require the same capabilities form one queue. All state follows from the Raft log
+//! ([`Tasks`]): a task is accepted once its submission is committed, and ends once. An assignment
+//! is committed before the agent is called, so a new steward of the queue calls the same agent
+//! again instead of a second agent. A [`Pool`] selects the agent by one of the [`StrategyKind`]s.
+//!
+//! # Invariants
+//!
+//! - **W1 Kept.** An accepted task stays open until it ends as done, failed, expired or cancelled.
+//! - **W2 Once.** A task ends once, regardless of repeated or late proposals.
+//! - **W3 One at a time.** An attempt starts only after the previous attempt has ended, and their
+//!   number is limited. While an agent may still handle a task, no other agent starts the task.
+//! - **W4 Counted at once.** A task is in flight at its agent from the assignment on; no agent
+//!   exceeds the limit of tasks in flight.
+//! - **W5 Bounded.** Tasks, bytes and agents have bounds; a rejected submission returns an error.
+//! - **W6 Paid once.** The maximum price of an open task is held from the submission on. A
+//!   completed task pays the price of the successful attempt to the owner of the node chosen for
+//!   the attempt, and returns the rest; any other end returns the full amount.
+//!
+//! Checked by `tasks/tests`, with seeded losses of stewards and agents at any moment, and on
+//! real processes by `tests/cluster/tasks.rs`.
+//!
+//! # Not here
+//!
+//! Calls to agents: `covey_node::work::tasks`. Rules for agents that must not repeat work after
+//! a crash: `docs/tasks.md`. Idempotency keys of submissions: `cluster_state`.
+
+mod apply;
+mod command;
+mod derived;
+mod dispatch;
+mod ewma;
+mod job;
+mod job_queue;
+mod overlay_tasks;
+mod pace;
+mod pay;
+mod payload;
+mod pool;
+mod preview;
+mod queue;
+mod random;
+mod ranked;
+mod record;
+mod reserved;
+mod signature;
+mod strategy;
+mod table;
+mod task;
+#[cfg(test)]
+mod tests;
+mod view;
+mod worker;
+
+pub use apply::ApplyContext;
+pub use command::{
+    AttemptEnd, Price, Settlement, TaskAssignment, TaskCommand, TaskError, TaskResponse,
+};
+pub use dispatch::{DispatchRound, Dispatcher, TaskCall, TaskCandidate, worker};
+pub use ewma::PeakEwma;
+pub use job::JobView;
+pub use job_queue::{AloneRule, JobClass, JobQueue};
+pub use overlay_tasks::OverlayTasks;
+pub use pace::CompletionInterval;
+pub use pay::{Pay, TaskBill};
+pub use payload::{TaskFailure, TaskPayload, TaskValue};
+pub use pool::{NoCandidate, Pool, PoolSlot};
+pub use preview::{PreviewView, ShareView};
+pub use queue::{Capabilities, Queue, QueueError};
+pub use random::RandomSource;
+pub use record::TaskRecord;
+pub use signature::{JobSignature, JobStarts, JobTerms, StartCount};
+pub use strategy::{Award, CandidateState, StrategyKind, TaskStrategy};
+pub use table::{OpenTasks, Tasks};
+pub use task::{MapPosition, NewTask, Preference, Task, TaskEnd, TaskState};
+pub use view::{
+    AgentLoadView, BalancerView, QueueView, StrategyView, Stuck, TaskFilter, TaskPage, TaskPhase,
+    TaskView, TasksWaited,
+};
+pub use worker::{AgentWorker, Bid, LoadLimits, NodeLoad};

@@ -1,0 +1,345 @@
+//! Task dispatch by the steward of a queue: selection of agents, and the requests to them.
+//!
+//! The dispatcher holds no authoritative state: all decisions follow from the tasks in the Raft
+//! log, the available agents and the running requests of this node, so a successor reaches the same
+//! decisions.
+
+use std::collections::BTreeMap;
+
+use covey_types::{
+    agent::TaskPriority,
+    credits::{Ask, Credits},
+    ids::{Name, NodeId},
+    trace::TraceContext,
+};
+
+use super::{
+    AgentWorker, Bid, LoadLimits, NoCandidate, NodeLoad, Pool, Preference, Price, Queue,
+    RandomSource, Task, TaskAssignment, TaskPayload, TaskState, Tasks, reserved::held_computers,
+};
+use crate::market::reservation::ActiveReservation;
+
+/// Agent that can do the tasks of a queue.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TaskCandidate {
+    pub agent: Name,
+    pub node: NodeId,
+    /// Number of capabilities beyond those of the queue.
+    pub extra_capabilities: u32,
+    /// Load of the node; `None` if unknown.
+    pub node_load: Option<NodeLoad>,
+    /// Price of the node for one second of an agent's work; `None` if the node accepts no work by
+    /// auction.
+    pub ask: Option<Ask>,
+    /// Number of messages that the agent handles concurrently; `None`: any number.
+    pub concurrency: Option<u32>,
+}
+
+/// Request of the steward to an agent.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TaskCall {
+    pub task: u64,
+    pub attempt: u32,
+    pub agent: Name,
+    /// Idempotency key: a repeated request attaches to the running one.
+    pub key: String,
+    pub method: String,
+    /// Parameters as JSON.
+    pub params: String,
+    /// JSON Schema of the response.
+    pub check: Option<String>,
+    /// Priority in the mailbox of the agent.
+    pub priority: TaskPriority,
+    /// Timeout from the start of the attempt, in milliseconds.
+    pub timeout_ms: u64,
+    /// Trace context of the submission.
+    pub trace: Option<TraceContext>,
+}
+
+/// Actions due now.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct DispatchRound {
+    /// Requests to start.
+    pub calls: Vec<TaskCall>,
+    /// Tasks whose requests are obsolete.
+    pub dropped: Vec<u64>,
+    pub choices: Vec<TaskAssignment>,
+    /// Expired tasks to propose.
+    pub expired: Vec<u64>,
+    /// Raft clock at which the next round is due at the latest.
+    pub next_round_at: Option<u64>,
+    /// Reasons why tasks of a queue get no agent.
+    pub stuck: BTreeMap<Queue, NoCandidate>,
+}
+
+/// Dispatcher for the queues of one steward.
+#[derive(Debug)]
+pub struct Dispatcher {
+    random: RandomSource,
+    pools: BTreeMap<Queue, Pool>,
+    /// Attempt numbers by task id, for attempts with a running request or an unreported end.
+    attempts_in_progress: BTreeMap<u64, u32>,
+    reservations: Vec<ActiveReservation>,
+}
+
+impl Dispatcher {
+    /// Maximum number of assignments in one round, so that they fit into one log entry.
+    pub const MAX_CHOICES: usize = 256;
+
+    /// Creates a dispatcher without state.
+    #[must_use]
+    pub fn new(seed: u64) -> Self {
+        Self {
+            random: RandomSource::new(seed),
+            pools: BTreeMap::new(),
+            attempts_in_progress: BTreeMap::new(),
+            reservations: Vec::new(),
+        }
+    }
+
+    /// Sets the reservations in force: the jobs of a holder fill the reserved computer first.
+    pub fn set_reservations(&mut self, active: Vec<ActiveReservation>) {
+        self.reservations = active;
+    }
+
+    /// Returns the actions due at `clock`. `candidates` lists the queues whose steward this node
+    /// is, each with its capable agents.
+    pub fn round(
+        &mut self,
+        tasks: &Tasks,
+        clock: u64,
+        candidates: &BTreeMap<Queue, Vec<TaskCandidate>>,
+        limits: LoadLimits,
+    ) -> DispatchRound {
+        let mut round = DispatchRound::default();
+        self.drop_ended(tasks, &mut round);
+        self.pools.retain(|queue, _| candidates.contains_key(queue));
+        let is_in_own_queue =
+            |id: &u64| tasks.get(*id).is_some_and(|task| candidates.contains_key(&task.spec.queue));
+        round.expired =
+            tasks.expired(clock).filter(is_in_own_queue).take(Tasks::MAX_SUBMISSION).collect();
+        round.next_round_at =
+            tasks.expiries().find(|(_, id)| is_in_own_queue(id)).map(|(at, _)| at);
+        for (queue, agents) in candidates {
+            let candidates_by_name =
+                agents.iter().map(|candidate| (&candidate.agent, candidate)).collect();
+            self.start_assigned(tasks, queue, &mut round);
+            self.refresh_pool(tasks, clock, queue, &candidates_by_name, limits);
+            self.assign_waiting(tasks, clock, queue, &candidates_by_name, &mut round);
+        }
+        round
+    }
+
+    /// Returns the number of attempts with a running request, or with an unreported end.
+    #[must_use]
+    pub fn active_attempts(&self) -> usize {
+        self.attempts_in_progress.len()
+    }
+
+    /// Returns the agents of a queue, in the state of the last round.
+    #[must_use]
+    pub fn pool(&self, queue: &Queue) -> Option<&Pool> {
+        self.pools.get(queue)
+    }
+
+    /// Drops attempts that are over.
+    fn drop_ended(&mut self, tasks: &Tasks, round: &mut DispatchRound) {
+        self.attempts_in_progress.retain(|id, attempt| {
+            let is_running = tasks.get(*id).is_some_and(|task| {
+                matches!(task.state, TaskState::Running { .. }) && task.attempt == *attempt
+            });
+            if !is_running {
+                round.dropped.push(*id);
+            }
+            is_running
+        });
+    }
+
+    /// Starts the requests for committed assignments, whichever steward made them. Queues of jobs
+    /// are skipped, because each node picks up its own jobs.
+    fn start_assigned(&mut self, tasks: &Tasks, queue: &Queue, round: &mut DispatchRound) {
+        let Some(open_tasks) = tasks.open_tasks_of(queue).filter(|_| !queue.is_job()) else {
+            return;
+        };
+        for id in open_tasks.running() {
+            let Some(task) = tasks.get(id) else { continue };
+            let TaskState::Running { agent, .. } = &task.state else { continue };
+            if self.attempts_in_progress.contains_key(&id) {
+                continue;
+            }
+            self.attempts_in_progress.insert(id, task.attempt);
+            round.calls.extend(task_call(id, task, agent));
+        }
+    }
+
+    /// Brings the pool of a queue up to date with its candidates, strategy and limits.
+    fn refresh_pool(
+        &mut self,
+        tasks: &Tasks,
+        clock: u64,
+        queue: &Queue,
+        candidates_by_name: &BTreeMap<&Name, &TaskCandidate>,
+        limits: LoadLimits,
+    ) {
+        let kind = tasks.strategy(queue);
+        let limits = limits.for_queue(queue);
+        let pool = self.pools.entry(queue.clone()).or_insert_with(|| Pool::new(kind, limits));
+        pool.set_rules(kind, limits);
+        pool.retain(|name| candidates_by_name.contains_key(name));
+        let other_class_jobs = tasks.jobs_of_other_classes(queue);
+        for candidate in candidates_by_name.values() {
+            let other_jobs = other_class_jobs.get(&candidate.agent);
+            let worker = worker(tasks, clock, candidate).with_extra_room(other_jobs);
+            // Jobs of another class may keep all CPUs busy for hours.
+            let worker =
+                if other_jobs.is_some() { worker.within_cpu_limit(limits) } else { worker };
+            pool.set(&candidate.agent, worker);
+        }
+    }
+
+    /// Selects agents for the waiting tasks of a queue, the most urgent first.
+    fn assign_waiting(
+        &mut self,
+        tasks: &Tasks,
+        clock: u64,
+        queue: &Queue,
+        candidates_by_name: &BTreeMap<&Name, &TaskCandidate>,
+        round: &mut DispatchRound,
+    ) {
+        let Some(open_tasks) = tasks.open_tasks_of(queue) else { return };
+        let Some(pool) = self.pools.get_mut(queue) else { return };
+        for id in open_tasks.waiting() {
+            if round.choices.len() >= Self::MAX_CHOICES {
+                return;
+            }
+            let Some(task) = tasks.get(id) else { continue };
+            let TaskState::Queued { not_before, .. } = task.state else { continue };
+            let is_held = task
+                .lease_holder(clock)
+                .is_some_and(|agent| !candidates_by_name.contains_key(agent));
+            let not_before = if is_held { not_before.max(task.held_until) } else { not_before };
+            if not_before > clock {
+                // The node that holds the task's lease may return at any moment, so the queue is
+                // reported as lacking an agent.
+                if is_held {
+                    round.stuck.entry(queue.clone()).or_insert(NoCandidate::NoSuitableAgent);
+                }
+                round.next_round_at =
+                    Some(round.next_round_at.map_or(not_before, |at| at.min(not_before)));
+                continue;
+            }
+
+            let selection = match select_reserved(pool, &self.reservations, task) {
+                Some(computer) => Ok((computer, None)),
+                None => select_agent(pool, &mut self.random, task),
+            };
+            match selection {
+                Ok((agent, amount)) => {
+                    let attempt = task.attempt.saturating_add(1);
+                    let node = candidates_by_name.get(&agent).map(|candidate| candidate.node);
+                    let price = node.zip(amount).map(|(to, amount)| Price { to, amount });
+                    round.choices.push(TaskAssignment { task: id, attempt, agent, price });
+                }
+                // This error is specific to the task: a later task may pay more, or have no
+                // preference. Selection therefore continues.
+                Err(error)
+                    if task.prefers.is_some()
+                        || matches!(error, NoCandidate::TooExpensive { .. }) =>
+                {
+                    round.stuck.entry(queue.clone()).or_insert(error);
+                }
+                Err(error) => {
+                    round.stuck.insert(queue.clone(), error);
+                    return;
+                }
+            }
+        }
+    }
+}
+
+/// Selects a computer that the submitter of a job has reserved, if one has a free slot.
+fn select_reserved(pool: &mut Pool, active: &[ActiveReservation], task: &Task) -> Option<Name> {
+    if task.prefers.is_some() || task.spec.pay.is_some() {
+        return None;
+    }
+    held_computers(active, &task.spec.queue)
+        .map(|(computer, _)| Name::from_node_id(computer))
+        .filter(|computer| !task.unable.contains(computer))
+        .find_map(|computer| pool.assign_if_free(&computer))
+}
+
+/// Selects an agent, and the price if the task pays.
+pub(super) fn select_agent(
+    pool: &mut Pool,
+    random: &mut RandomSource,
+    task: &Task,
+) -> Result<(Name, Option<Credits>), NoCandidate> {
+    let agent_to_avoid = match &task.prefers {
+        Some(Preference::Same(agent)) => match pool.assign_to(agent) {
+            Some(result) => return result.map(|agent| (agent, task.last_price())),
+            None => None,
+        },
+        Some(Preference::Other(agent)) => Some(agent),
+        None => None,
+    };
+    if let Some(agent) = holder_of_files(task).and_then(|node| pool.assign_if_equally_free(&node)) {
+        return Ok((agent, None));
+    }
+    pool.choose_excluding(&task.unable, agent_to_avoid, |pool| select_any_agent(pool, random, task))
+}
+
+/// Returns the node that has the files of a job before its first attempt. That is the submitter,
+/// which also gets the files of the earlier steps of a workflow.
+fn holder_of_files(task: &Task) -> Option<Name> {
+    let is_first_choice = task.attempt == 0 && task.spec.pay.is_none();
+    (is_first_choice && task.spec.job_inputs().next().is_some())
+        .then(|| Name::from_node_id(task.by))
+}
+
+fn select_any_agent(
+    pool: &mut Pool,
+    random: &mut RandomSource,
+    task: &Task,
+) -> Result<(Name, Option<Credits>), NoCandidate> {
+    match &task.spec.pay {
+        Some(pay) => pool.award(pay.max).map(|(agent, price)| (agent, Some(price))),
+        None => Ok((pool.choose(random)?, None)),
+    }
+}
+
+/// Combines the statistics of the log with the report of the agent's node.
+#[must_use]
+pub fn worker(tasks: &Tasks, clock: u64, candidate: &TaskCandidate) -> AgentWorker {
+    /// Amount of extra work that is queued at an agent, in microseconds. The backlog keeps a fast
+    /// agent busy while the Raft group commits, and is short enough that no task waits long behind
+    /// others.
+    const EXTRA_TASK_HORIZON_US: u64 = 250_000;
+    let record = tasks.record(&candidate.agent);
+    let backlog = record.pace.tasks_within(EXTRA_TASK_HORIZON_US);
+    AgentWorker {
+        in_flight: record.in_flight,
+        latency_us: record.latency.map(|latency| latency.value(clock)),
+        pace_us: record.interval_us(clock),
+        extra_capabilities: candidate.extra_capabilities,
+        node_load: candidate.node_load,
+        bid: candidate.ask.map(|ask| Bid { node: candidate.node, ask }),
+        room: candidate.concurrency.map(|concurrency| concurrency.saturating_add(backlog)),
+    }
+}
+
+/// Returns the request for the current attempt; `None` for a job.
+fn task_call(id: u64, task: &Task, agent: &Name) -> Option<TaskCall> {
+    let TaskPayload::Call { method, params } = &task.spec.payload else { return None };
+    Some(TaskCall {
+        task: id,
+        attempt: task.attempt,
+        agent: agent.clone(),
+        key: task.call_key(id),
+        method: method.clone(),
+        params: params.clone(),
+        check: task.spec.check.clone(),
+        priority: task.spec.priority,
+        timeout_ms: task.spec.timeout_ms,
+        trace: task.spec.trace,
+    })
+}

@@ -1,0 +1,402 @@
+//! Schedule of beacons on each link, and results of received ones.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    net::{IpAddr, SocketAddr},
+    time::{Duration, Instant},
+};
+
+use covey_types::NodeId;
+
+use super::{packet::Beacon, socket};
+use crate::{
+    diagnostics::{MulticastCheck, MulticastFailure},
+    interfaces::MulticastLink,
+    limits::{BEACON_INTERVAL, BEACON_TTL, MAX_KNOWN_ADDRESSES, MAX_KNOWN_NODES},
+};
+
+/// Minimum time between two beacons on one link.
+pub(super) const MIN_INTERVAL: Duration = Duration::from_millis(500);
+
+/// Links, their schedules, and the nodes heard.
+#[derive(Debug, Default)]
+pub(super) struct BeaconState {
+    /// Listening addresses of the lobby.
+    listening: Vec<SocketAddr>,
+    links: BTreeMap<MulticastLink, LinkState>,
+    peers: BTreeMap<NodeId, BeaconSources>,
+}
+
+/// Source addresses of a node's beacons, with the time of the last beacon from each.
+#[derive(Debug, Default)]
+struct BeaconSources(BTreeMap<IpAddr, Instant>);
+
+#[derive(Debug)]
+struct LinkState {
+    /// Due time of the next beacon.
+    next_due_at: Instant,
+    /// Interval after the last beacon. It starts short and doubles up to [`BEACON_INTERVAL`], so
+    /// that the loss of the first beacon delays discovery by only one second.
+    interval: Duration,
+    last_sent_at: Option<Instant>,
+    /// Makes the next beacon ask for responses, even if other nodes are known.
+    is_query: bool,
+    /// Time at which the last own beacon came back.
+    last_own_beacon: Option<Instant>,
+    /// Time of the last beacon of another node.
+    last_other_beacon: Option<Instant>,
+    send_error: Option<String>,
+    receive_error: Option<MulticastFailure>,
+}
+
+/// Meaning of a received beacon.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum BeaconMeaning {
+    /// Own beacon, or a beacon without a lobby port.
+    Nothing,
+    /// Beacon of another node.
+    Node,
+    /// Beacon of another process with this node's identity.
+    Duplicate,
+}
+
+impl BeaconSources {
+    /// Records a beacon. Removes outdated addresses, and the oldest beyond [`MAX_KNOWN_ADDRESSES`].
+    fn add(&mut self, from: IpAddr, now: Instant) {
+        self.0.insert(from, now);
+        self.0.retain(|_, at| now.duration_since(*at) < BEACON_TTL);
+        let oldest = self.0.iter().min_by_key(|(_, at)| **at).map(|(ip, _)| *ip);
+        if let Some(oldest) = oldest.filter(|_| self.0.len() > MAX_KNOWN_ADDRESSES) {
+            self.0.remove(&oldest);
+        }
+    }
+
+    fn is_recent(&self, now: Instant) -> bool {
+        self.0.values().any(|at| now.duration_since(*at) < BEACON_TTL)
+    }
+
+    fn addresses_since(&self, since: Instant) -> Vec<IpAddr> {
+        self.0.iter().filter(|(_, at)| **at >= since).map(|(ip, _)| *ip).collect()
+    }
+}
+
+impl LinkState {
+    fn new(now: Instant) -> Self {
+        Self {
+            next_due_at: now,
+            interval: MIN_INTERVAL,
+            last_sent_at: None,
+            is_query: true,
+            last_own_beacon: None,
+            last_other_beacon: None,
+            send_error: None,
+            receive_error: None,
+        }
+    }
+
+    /// Makes a beacon due now, or [`MIN_INTERVAL`] after the last one if that is later.
+    fn schedule_now(&mut self, now: Instant) {
+        let earliest = self.last_sent_at.map_or(now, |at| now.max(at + MIN_INTERVAL));
+        self.next_due_at = self.next_due_at.min(earliest);
+    }
+}
+
+impl BeaconState {
+    /// Sets the listening addresses of the lobby; returns `false` if they are unchanged.
+    pub(super) fn set_listening(&mut self, listening: Vec<SocketAddr>, now: Instant) -> bool {
+        let old_ports: Vec<_> = self.links.keys().map(|link| self.port(link)).collect();
+        if self.listening == listening {
+            return false;
+        }
+        self.listening = listening;
+        let new_ports: Vec<_> = self.links.keys().map(|link| self.port(link)).collect();
+        for (state, (old_port, new_port)) in
+            self.links.values_mut().zip(old_ports.into_iter().zip(new_ports))
+        {
+            if old_port != new_port {
+                state.schedule_now(now);
+            }
+        }
+        true
+    }
+
+    /// Replaces the set of links.
+    pub(super) fn set_links(&mut self, links: &[MulticastLink], now: Instant) {
+        self.links.retain(|link, _| links.contains(link));
+        for link in links {
+            self.links.entry(link.clone()).or_insert_with(|| LinkState::new(now));
+        }
+    }
+
+    /// Records the result of opening the receiving socket of a link. A link that has recovered
+    /// sends a query.
+    pub(super) fn set_receive_state(
+        &mut self,
+        link: &MulticastLink,
+        receive_error: Option<MulticastFailure>,
+        now: Instant,
+    ) {
+        if let Some(state) = self.links.get_mut(link) {
+            if state.receive_error.is_some() && receive_error.is_none() {
+                state.is_query = true;
+                state.schedule_now(now);
+            }
+            state.receive_error = receive_error;
+        }
+    }
+
+    /// Returns the beacons that are due, and records them as sent. Each consists of the link, the
+    /// lobby port on that link, and `true` for a query.
+    pub(super) fn take_due_beacons(&mut self, now: Instant) -> Vec<(MulticastLink, u16, bool)> {
+        if self.listening.is_empty() {
+            return Vec::new();
+        }
+        let ports: Vec<_> = self.links.keys().map(|link| self.port(link)).collect();
+        let mut beacons = Vec::new();
+        for ((link, state), port) in self.links.iter_mut().zip(ports) {
+            if state.next_due_at > now {
+                continue;
+            }
+            let is_alone =
+                state.last_other_beacon.is_none_or(|at| now.duration_since(at) >= BEACON_TTL);
+            // Without a lobby on this link the node sends no queries. Such nodes do not count as
+            // found, so two of them would query each other forever.
+            beacons.push((link.clone(), port, port != 0 && (state.is_query || is_alone)));
+            state.is_query = false;
+            state.last_sent_at = Some(now);
+            state.interval = (state.interval * 2).min(BEACON_INTERVAL);
+            state.next_due_at = now + state.interval;
+        }
+        beacons
+    }
+
+    /// Returns the time of the next beacon; `None` if no beacon is scheduled.
+    pub(super) fn next_due(&self) -> Option<Instant> {
+        let links = self.links.values().filter(|_| !self.listening.is_empty());
+        links.map(|state| state.next_due_at).min()
+    }
+
+    /// Records the result of sending a beacon.
+    pub(super) fn record_send_result(&mut self, link: &MulticastLink, error: Option<String>) {
+        if let Some(state) = self.links.get_mut(link) {
+            state.send_error = error;
+        }
+    }
+
+    /// Processes a beacon that arrived on `link` from the address `from`. `node` and `instance`
+    /// identify this node and its process.
+    pub(super) fn on_beacon(
+        &mut self,
+        node: NodeId,
+        instance: u64,
+        link: &MulticastLink,
+        beacon: &Beacon,
+        from: IpAddr,
+    ) -> BeaconMeaning {
+        let now = Instant::now();
+        let listens = self.port(link) != 0;
+        let Some(state) = self.links.get_mut(link) else { return BeaconMeaning::Nothing };
+        if beacon.node == node && beacon.instance == instance {
+            // This node's own beacon also arrives on its other interfaces in the same network. Only
+            // its return on the sending interface shows that the link works.
+            if beacon.index == link.index {
+                state.last_own_beacon = Some(now);
+            }
+            return BeaconMeaning::Nothing;
+        }
+        if listens && (beacon.is_query || beacon.node == node) {
+            state.schedule_now(now);
+        }
+        if beacon.port == 0 {
+            return BeaconMeaning::Nothing;
+        }
+        if beacon.node == node {
+            return BeaconMeaning::Duplicate;
+        }
+        state.last_other_beacon = Some(now);
+        self.peers.retain(|_, sources| sources.is_recent(now));
+        if self.peers.len() < MAX_KNOWN_NODES || self.peers.contains_key(&beacon.node) {
+            self.peers.entry(beacon.node).or_default().add(from, now);
+        }
+        BeaconMeaning::Node
+    }
+
+    /// Returns the nodes heard within [`BEACON_TTL`].
+    pub(super) fn present(&self, now: Instant) -> BTreeSet<NodeId> {
+        let recent_nodes = self.peers.iter().filter(|(_, sources)| sources.is_recent(now));
+        recent_nodes.map(|(node, _)| *node).collect()
+    }
+
+    /// Returns the time of the last beacon sent.
+    pub(super) fn last_sent(&self) -> Option<Instant> {
+        self.links.values().filter_map(|state| state.last_sent_at).max()
+    }
+
+    /// Returns the nodes heard since `since`, with the source addresses of their beacons.
+    pub(super) fn nodes_since(&self, since: Instant) -> BTreeMap<NodeId, Vec<IpAddr>> {
+        let nodes =
+            self.peers.iter().map(|(node, sources)| (*node, sources.addresses_since(since)));
+        nodes.filter(|(_, sources)| !sources.is_empty()).collect()
+    }
+
+    /// Schedules a beacon that asks for responses on every link.
+    pub(super) fn schedule_queries(&mut self, now: Instant) {
+        for state in self.links.values_mut() {
+            state.is_query = true;
+            state.schedule_now(now);
+        }
+    }
+
+    /// Returns `true` if other nodes are known and no further response is expected.
+    pub(super) fn all_answered(&self, since: Instant) -> bool {
+        !self.peers.is_empty() && self.is_complete_since(since)
+    }
+
+    /// Returns `true` if every usable link, and every known node at each of its addresses, was heard
+    /// since `since`.
+    pub(super) fn is_complete_since(&self, since: Instant) -> bool {
+        let has_echo = |state: &LinkState| state.last_own_beacon.is_some_and(|at| at >= since);
+        let is_broken =
+            |state: &LinkState| state.send_error.is_some() || state.receive_error.is_some();
+        self.links.values().all(|state| has_echo(state) || is_broken(state))
+            && self.peers.values().flat_map(|sources| sources.0.values()).all(|at| *at >= since)
+    }
+
+    /// Returns the state of each link since `since`.
+    pub(super) fn checks(&self, since: Instant) -> Vec<MulticastCheck> {
+        let check = |(link, state): (&MulticastLink, &LinkState)| MulticastCheck {
+            interface: link.interface.clone(),
+            ip: link.ip,
+            group: socket::group(link).ip(),
+            received: state.last_own_beacon.is_some_and(|at| at >= since),
+            send_error: state.send_error.clone(),
+            receive_error: state.receive_error.clone(),
+        };
+        self.links.iter().map(check).collect()
+    }
+
+    /// Returns the first fault if all links are faulty.
+    pub(super) fn fault(&self) -> Option<String> {
+        let fault = |state: &LinkState| {
+            let receive_error = state.receive_error.as_ref().map(ToString::to_string);
+            receive_error.or_else(|| state.send_error.clone())
+        };
+        let faults: Option<Vec<_>> = self.links.values().map(fault).collect();
+        faults?.into_iter().next()
+    }
+
+    /// Returns the port of the lobby on a link; 0 if the lobby does not listen there.
+    fn port(&self, link: &MulticastLink) -> u16 {
+        let address = self.listening.iter().find(|at| at.ip() == link.ip);
+        address.map_or(0, SocketAddr::port)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::io;
+
+    use super::*;
+
+    const ME: (NodeId, u64) = (NodeId([1; 32]), 7);
+    const OTHER: Beacon =
+        Beacon { node: NodeId([2; 32]), instance: 8, port: 4_700, index: 1, is_query: false };
+    const FROM: IpAddr = IpAddr::V4(std::net::Ipv4Addr::new(10, 0, 0, 9));
+
+    fn link(index: u8) -> MulticastLink {
+        let ip = IpAddr::from([10, 0, 0, index]);
+        MulticastLink { interface: format!("eth{index}"), index: index.into(), ip }
+    }
+
+    /// Returns the state of a node with two links whose lobby listens on the first, and the start
+    /// time.
+    fn two_links() -> (BeaconState, Instant) {
+        let now = Instant::now();
+        let mut state = BeaconState::default();
+        state.set_links(&[link(1), link(2)], now);
+        state.set_listening(vec!["10.0.0.1:4700".parse().unwrap()], now);
+        (state, now)
+    }
+
+    #[test]
+    fn beacons_name_the_port_of_their_link_and_become_rarer() {
+        let (mut state, mut now) = two_links();
+        assert_eq!(state.take_due_beacons(now), [(link(1), 4_700, true), (link(2), 0, false)]);
+        let mut pauses = Vec::new();
+
+        for _ in 0..8 {
+            let due_at = state.next_due().unwrap();
+            pauses.push((due_at - now).as_secs());
+            now = due_at;
+            state.take_due_beacons(now);
+        }
+
+        assert_eq!(pauses, [1, 2, 4, 8, 16, 30, 30, 30]);
+    }
+
+    #[test]
+    fn new_address_is_announced_at_once_on_its_link_only() {
+        let (mut state, now) = two_links();
+        state.take_due_beacons(now);
+        let listening = ["10.0.0.1:4700", "10.0.0.2:4700"].map(|at| at.parse().unwrap());
+
+        assert!(state.set_listening(listening.to_vec(), now));
+
+        assert!(state.take_due_beacons(now).is_empty(), "two beacons are {MIN_INTERVAL:?} apart");
+        assert_eq!(state.take_due_beacons(now + MIN_INTERVAL), [(link(2), 4_700, true)]);
+        assert!(!state.set_listening(listening.to_vec(), now));
+    }
+
+    #[test]
+    fn only_query_beacons_are_answered() {
+        let (mut state, _) = two_links();
+        let now = Instant::now();
+        state.take_due_beacons(now);
+
+        assert_eq!(state.on_beacon(ME.0, ME.1, &link(1), &OTHER, FROM), BeaconMeaning::Node);
+        assert!(state.take_due_beacons(now + MIN_INTERVAL).is_empty());
+        assert_eq!(
+            state.on_beacon(ME.0, ME.1, &link(1), &Beacon { is_query: true, ..OTHER }, FROM),
+            BeaconMeaning::Node
+        );
+
+        assert_eq!(
+            state.take_due_beacons(now + MIN_INTERVAL),
+            [(link(1), 4_700, false)],
+            "the response is not a query: the peer is already known"
+        );
+        assert_eq!(state.nodes_since(now), BTreeMap::from([(OTHER.node, vec![FROM])]));
+        let duplicate = Beacon { node: ME.0, ..OTHER };
+        assert_eq!(
+            state.on_beacon(ME.0, ME.1, &link(1), &duplicate, FROM),
+            BeaconMeaning::Duplicate
+        );
+    }
+
+    #[test]
+    fn multicast_failure_on_one_link_spares_the_others() {
+        let (mut state, start) = two_links();
+        let failure = MulticastFailure::from(&io::Error::from(io::ErrorKind::AddrInUse));
+        state.take_due_beacons(start);
+        state.set_receive_state(&link(1), Some(failure.clone()), start);
+        let own_beacon = Beacon { node: ME.0, instance: ME.1, index: 2, ..OTHER };
+
+        assert_eq!(
+            state.on_beacon(ME.0, ME.1, &link(2), &own_beacon, FROM),
+            BeaconMeaning::Nothing
+        );
+
+        let checks = state.checks(start);
+        let results: Vec<_> =
+            checks.iter().map(|check| (check.received, check.receive_error.clone())).collect();
+        assert_eq!(results, [(false, Some(failure.clone())), (true, None)]);
+        assert_eq!((state.fault(), state.is_complete_since(start)), (None, true));
+
+        state.set_receive_state(&link(2), Some(failure.clone()), start);
+        assert_eq!(state.fault(), Some(failure.to_string()));
+        // Once the fault is gone, the link sends a query.
+        state.set_receive_state(&link(1), None, start + MIN_INTERVAL);
+        assert_eq!(state.take_due_beacons(start + MIN_INTERVAL), [(link(1), 4_700, true)]);
+        assert_eq!(state.fault(), None);
+    }
+}

@@ -1,0 +1,95 @@
+//! Rate limit of lobby requests: a burst, then a rate per second.
+
+use std::{
+    collections::BTreeMap,
+    net::IpAddr,
+    time::{Duration, Instant},
+};
+
+use covey_cluster_logic::call_limits::{Bucket, Quota};
+use covey_types::DurationExt as _;
+
+use super::limits::{MAX_RATE_LIMITED_ADDRESSES, REQUESTS_IN_TOTAL, REQUESTS_PER_ADDRESS};
+
+/// Rate limit of lobby requests, per source address and in total.
+///
+/// Peer ids are no basis for the limit, because a peer can create any number of them.
+#[derive(Debug)]
+pub(super) struct RequestRates {
+    /// Zero of the buckets' clock.
+    start: Instant,
+    total: Bucket,
+    addresses: BTreeMap<IpAddr, Bucket>,
+}
+
+impl RequestRates {
+    pub(super) fn new(now: Instant) -> Self {
+        Self { start: now, total: Bucket::default(), addresses: BTreeMap::new() }
+    }
+
+    /// Takes a token for a request from `address`; returns `false` beyond the rates.
+    pub(super) fn take(&mut self, address: IpAddr, now: Instant) -> bool {
+        let elapsed = now.saturating_duration_since(self.start);
+        let now = elapsed.saturating_nanos();
+        if self.addresses.len() >= MAX_RATE_LIMITED_ADDRESSES
+            && !self.addresses.contains_key(&address)
+        {
+            self.addresses.retain(|_, bucket| !bucket.is_full(now));
+            if self.addresses.len() >= MAX_RATE_LIMITED_ADDRESSES {
+                return false;
+            }
+        }
+        let bucket = self.addresses.entry(address).or_default();
+        bucket.take(now, &quota(REQUESTS_PER_ADDRESS), 1) == 1
+            && self.total.take(now, &quota(REQUESTS_IN_TOTAL), 1) == 1
+    }
+}
+
+/// Converts a limit, given as burst and rate per second, to a quota.
+fn quota((burst, count): (u32, u32)) -> Quota {
+    Quota { count, per: Duration::from_secs(1), burst }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::Ipv4Addr;
+
+    use super::*;
+
+    const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
+
+    #[test]
+    fn burst_passes_then_the_rate_holds() {
+        let start = Instant::now();
+        let mut rates = RequestRates::new(start);
+
+        let burst_count = (0..1000).filter(|_| rates.take(LOCALHOST, start)).count();
+        let later = start + Duration::from_secs(1);
+        let later_count = (0..1000).filter(|_| rates.take(LOCALHOST, later)).count();
+
+        assert_eq!((burst_count, later_count), (40, 20));
+    }
+
+    #[test]
+    fn one_address_does_not_use_up_the_share_of_another() {
+        let start = Instant::now();
+        let mut rates = RequestRates::new(start);
+        let flood_count = (0..1000).filter(|_| rates.take(LOCALHOST, start)).count();
+
+        let is_other_admitted = rates.take(Ipv4Addr::new(10, 0, 0, 1).into(), start);
+
+        assert!(is_other_admitted && flood_count == 40);
+    }
+
+    #[test]
+    fn remembered_addresses_are_bounded() {
+        let start = Instant::now();
+        let mut rates = RequestRates::new(start);
+
+        for n in 0..10_000u32 {
+            rates.take(Ipv4Addr::from_bits(n).into(), start + Duration::from_millis(n.into()));
+        }
+
+        assert!(rates.addresses.len() <= MAX_RATE_LIMITED_ADDRESSES);
+    }
+}

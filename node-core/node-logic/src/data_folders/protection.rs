@@ -1,0 +1,57 @@
+//! Evidence that the data folder of an agent would survive the loss of a computer.
+
+use crate::{
+    data_folders::{DataRisk, DataStatus},
+    supervision::{DataGate, Lineage},
+};
+
+/// Protection of a data folder. Unlike a [`DataRisk`], it allows no grace period.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Protection {
+    /// A copy of the newest snapshot, or of a conflict, is damaged.
+    Damaged,
+    /// No present member has a snapshot.
+    NoSnapshot,
+    /// Changes exist on only one computer, beyond those that a takeover may lose.
+    OneComputer,
+    /// The folder may be ahead of its second copy.
+    Lagging,
+    /// The second copy is on an absent member, whose disk may be gone.
+    CopyAbsent,
+    /// Two present members have the newest snapshot, and the folder equalled it a moment ago.
+    Copied,
+}
+
+impl Protection {
+    /// Returns the protection of a data folder; `None` if it has never had a file.
+    pub(crate) fn of(lineage: &Lineage<'_>) -> Option<Self> {
+        if lineage.damaged_member().is_some() {
+            return Some(Self::Damaged);
+        }
+
+        let status = DataStatus::from_lineage(lineage);
+        let is_at_risk = matches!(
+            status.risk,
+            Some(DataRisk::SnapshotsFail { .. } | DataRisk::NoSecondCopy { .. })
+        );
+        if is_at_risk || matches!(lineage.gate(), DataGate::Awaits(_)) {
+            return Some(Self::OneComputer);
+        }
+
+        let Some(head) = lineage.head() else { return Some(Self::NoSnapshot) };
+        let lacks_holder = status.holder.is_some_and(|node| {
+            lineage.gate() == DataGate::Closing(node) && lineage.record(node).is_none()
+        });
+        if lacks_holder || lineage.present().any(|(_, record)| record.is_unverified) {
+            return Some(Self::Lagging);
+        }
+
+        let mut versions = [head].into_iter().chain(lineage.conflicts()).map(|tip| &tip.version);
+        match versions.find(|version| lineage.sources(version).len() < 2) {
+            None => Some(Self::Copied),
+            Some(version) if version.is_empty() => None,
+            Some(version) if lineage.members_with(version).count() >= 2 => Some(Self::CopyAbsent),
+            Some(_) => Some(Self::Lagging),
+        }
+    }
+}

@@ -1,0 +1,356 @@
+//! Registration, metadata and release of the names of this node.
+
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
+
+use covey_cluster_logic::name_leases::{NameClaim, NameLeaseCommand};
+use covey_types::{
+    ids::{Epoch, Name, Ticket},
+    metadata::{Metadata, check},
+    name_claim::{NameBackend, NameClaimRecord},
+    time::Now,
+};
+
+use crate::{
+    gossip::GossipState,
+    name_registry::{
+        NameQuery, Registry,
+        backend::{ClaimStorage, LocalClaims, ReplicatedClaims},
+        lease_requests::{NameStep, ReplyForm},
+        machine::{claim_time, publish_membership},
+    },
+    outbox::{CommandError, CommandOutcome, NameError, NameOutcome, NameOwner, Outbox},
+};
+
+impl Registry {
+    /// Registers names for this node, or for an agent that runs on it.
+    ///
+    /// Returns a result for each name, or `None` if consensus has to grant some of the names. In
+    /// that case the reply to `ticket` follows later.
+    ///
+    /// # Errors
+    ///
+    /// Never: every name has a separate result.
+    pub fn register(
+        &mut self,
+        now: Now,
+        ticket: Ticket,
+        holder: Option<&Name>,
+        names: Vec<(Name, Metadata)>,
+        out: &mut Outbox,
+    ) -> Result<Option<CommandOutcome>, CommandError> {
+        let mut new_names = BTreeSet::new();
+        let register = |(name, metadata): (Name, Metadata)| {
+            let step = self.register_one(now, holder, name.clone(), metadata, &mut new_names, out);
+            (name, step)
+        };
+        let steps = names.into_iter().map(register).collect();
+        self.begin_command(now, ticket, ReplyForm::Names, steps, out)
+    }
+
+    /// Registers one name of a batch. `new_names` collects the names that the batch adds, which
+    /// `own_count` does not include until the end of the step.
+    fn register_one(
+        &mut self,
+        now: Now,
+        holder: Option<&Name>,
+        name: Name,
+        metadata: Metadata,
+        new_names: &mut BTreeSet<Name>,
+        out: &mut Outbox,
+    ) -> Result<NameStep, CommandError> {
+        check(&metadata).map_err(NameError::from)?;
+        let uses_consensus = self.backend(name.namespace()) == NameBackend::Consensus;
+        match self.owner(&name) {
+            // If consensus granted the name to another node, the request goes to the Raft group
+            // anyway: that node may have released the name in an entry not yet applied here.
+            Some(NameOwner { node, token, .. })
+                if node != self.me && !(uses_consensus && token.is_some()) =>
+            {
+                return Err(CommandError::NameTaken { name, owner: node });
+            }
+            Some(NameOwner { epoch, .. }) if epoch != Epoch(0) => {
+                return Err(CommandError::AgentExists { name });
+            }
+            Some(_) | None => {}
+        }
+        if let Some(agent) = holder {
+            self.check_agent(agent)?;
+        }
+        let old_claim = self.claim(&name, self.me).cloned();
+        if let Some(old_claim) = &old_claim
+            && old_claim.holder.as_ref() != holder
+        {
+            return Err(NameError::HeldHere { name, holder: old_claim.holder.clone() }.into());
+        }
+        if old_claim.is_none() {
+            if !new_names.insert(name.clone()) && !uses_consensus {
+                return Ok(NameStep::Done);
+            }
+            if self.own_count + new_names.len() > Self::CAPACITY {
+                return Err(CommandError::Full { capacity: Self::CAPACITY });
+            }
+        }
+        if uses_consensus {
+            let since =
+                old_claim.map(|old_claim| old_claim.since).unwrap_or_else(|| claim_time(now, out));
+            let revision = self.next_revision(now.wall);
+            let released_token = self.grants.releasing().get(&name).copied();
+            let holder = holder.cloned();
+            return Ok(NameStep::Claim(NameClaim {
+                name,
+                holder,
+                replaces_token: released_token,
+                since,
+                revision,
+                metadata,
+            }));
+        }
+        let Some(old_claim) = old_claim else {
+            let since = claim_time(now, out);
+            let revision = self.next_revision(since.0);
+            let claim = NameClaimRecord {
+                revision,
+                metadata,
+                holder: holder.cloned(),
+                ..NameClaimRecord::without_metadata(since)
+            };
+            self.write(&name, claim, out);
+            return Ok(NameStep::Done);
+        };
+        if old_claim.metadata != metadata {
+            let revision = self.next_revision(now.wall);
+            self.write(&name, NameClaimRecord { revision, metadata, ..old_claim }, out);
+        }
+        Ok(NameStep::Done)
+    }
+
+    /// Releases names of this node. Names of agents and of other nodes are rejected.
+    ///
+    /// Returns a result for each name, or `None` if consensus has to release some of the names. In
+    /// that case the reply to `ticket` follows later.
+    ///
+    /// # Errors
+    ///
+    /// Never: every name has a separate result.
+    pub fn deregister(
+        &mut self,
+        now: Now,
+        ticket: Ticket,
+        names: Vec<Name>,
+        out: &mut Outbox,
+    ) -> Result<Option<CommandOutcome>, CommandError> {
+        let deregister = |name: Name| {
+            let step = self.deregister_one(&name, out);
+            (name, step)
+        };
+        let steps = names.into_iter().map(deregister).collect();
+        self.begin_command(now, ticket, ReplyForm::Names, steps, out)
+    }
+
+    fn deregister_one(&self, name: &Name, out: &mut Outbox) -> Result<NameStep, CommandError> {
+        match self.claim(name, self.me) {
+            Some(claim) if claim.epoch != Epoch(0) => {
+                Err(CommandError::AgentExists { name: name.clone() })
+            }
+            None => Err(CommandError::NotRegistered { name: name.clone() }),
+            Some(_) if self.unleased_claim(name).is_some() => {
+                self.erase(name, out);
+                Ok(NameStep::Done)
+            }
+            Some(_) => {
+                let token = self.grants.grant_of(name).map_or(0, |grant| grant.token);
+                Ok(NameStep::Release(token))
+            }
+        }
+    }
+
+    /// Releases the names of this node that match, except names of agents, and returns their
+    /// number.
+    ///
+    /// # Errors
+    ///
+    /// See [`QueryError`](crate::outbox::QueryError); also errors of consensus.
+    pub fn deregister_matching(
+        &mut self,
+        now: Now,
+        ticket: Ticket,
+        query: &NameQuery,
+        out: &mut Outbox,
+    ) -> Result<Option<CommandOutcome>, CommandError> {
+        query.check().map_err(NameError::from)?;
+        let is_releasable =
+            |name: &Name| self.claim(name, self.me).is_some_and(|claim| claim.epoch == Epoch(0));
+        let names = self.index.matching(&NameQuery::all(query.terms.clone()));
+        let names: Vec<Name> = names.iter().filter(|name| is_releasable(name)).cloned().collect();
+        let deregister = |name: Name| {
+            let step = self.deregister_one(&name, out);
+            (name, step)
+        };
+        let steps = names.into_iter().map(deregister).collect();
+        self.begin_command(now, ticket, ReplyForm::Count, steps, out)
+    }
+
+    /// Replaces the metadata of a name of this node if its revision is `expected`. Returns the
+    /// outcome, or `None` if consensus has to agree: the reply to `ticket` then follows.
+    ///
+    /// # Errors
+    ///
+    /// [`NameError::Conflict`], [`NameError::NotOwner`], [`NameError::Metadata`],
+    /// [`CommandError::NoQuorum`] or [`CommandError::NotRegistered`].
+    pub fn set_metadata(
+        &mut self,
+        now: Now,
+        ticket: Ticket,
+        name: Name,
+        expected: Option<u64>,
+        metadata: Metadata,
+        out: &mut Outbox,
+    ) -> Result<Option<CommandOutcome>, CommandError> {
+        check(&metadata).map_err(NameError::from)?;
+        match self.owner(&name) {
+            None => return Err(CommandError::NotRegistered { name }),
+            Some(NameOwner { node, .. }) if node != self.me => {
+                return Err(NameError::NotOwner { name, owner: node }.into());
+            }
+            Some(_) => {}
+        }
+        let Some(old_claim) = self.claim(&name, self.me).cloned() else {
+            return Err(CommandError::NotRegistered { name });
+        };
+        if let (None, Some(grant)) = (self.unleased_claim(&name), self.grants.grant_of(&name)) {
+            let token = grant.token;
+            let revision = self.next_revision(now.wall);
+            let command =
+                NameLeaseCommand::SetMetadata { name, token, expected, revision, metadata };
+            return self.request_metadata_change(now, ticket, command, out).map(|()| None);
+        }
+        if expected.is_some_and(|expected| expected != old_claim.revision) {
+            return Err(NameError::Conflict { name, revision: old_claim.revision }.into());
+        }
+        if old_claim.metadata == metadata {
+            return Ok(Some(CommandOutcome::Name(NameOutcome::Revision(old_claim.revision))));
+        }
+        let revision = self.next_revision(now.wall);
+        self.write(&name, NameClaimRecord { revision, metadata, ..old_claim }, out);
+        Ok(Some(CommandOutcome::Name(NameOutcome::Revision(revision))))
+    }
+
+    /// Replies to `ticket` once `name` is registered on any node, or after `timeout`; returns the
+    /// outcome at once if the name has an owner.
+    ///
+    /// # Errors
+    ///
+    /// [`NameError::TooManyWait`], or [`CommandError::Invalid`] for a timeout above one hour.
+    pub fn wait_for(
+        &mut self,
+        now: Now,
+        ticket: Ticket,
+        name: Name,
+        timeout: Duration,
+    ) -> Result<Option<CommandOutcome>, CommandError> {
+        if let Some(owner) = self.owner(&name) {
+            return Ok(Some(CommandOutcome::Name(NameOutcome::Owner(owner))));
+        }
+        self.waiting_commands.add(now, ticket, name, timeout).map(|()| None)
+    }
+
+    /// Joins a group, or replaces the metadata of a member.
+    ///
+    /// # Errors
+    ///
+    /// [`NameError::NotRunningHere`] or [`NameError::Metadata`].
+    pub fn join(
+        &mut self,
+        now: Now,
+        group: &Name,
+        agent: Option<&Name>,
+        metadata: Metadata,
+        out: &mut Outbox,
+    ) -> Result<(), CommandError> {
+        check(&metadata).map_err(NameError::from)?;
+        let epoch = agent.map_or(Ok(Epoch(0)), |agent| self.check_agent(agent))?;
+        let old_claim = self.groups.claim(group, &(self.me, agent.cloned()));
+        if old_claim
+            .is_some_and(|old_claim| old_claim.metadata == metadata && old_claim.epoch == epoch)
+        {
+            return Ok(());
+        }
+        let since =
+            old_claim.map(|old_claim| old_claim.since).unwrap_or_else(|| claim_time(now, out));
+        let revision = self.next_revision(since.0);
+        let claim = NameClaimRecord {
+            epoch,
+            revision,
+            metadata,
+            ..NameClaimRecord::without_metadata(since)
+        };
+        publish_membership(group, agent, Some(claim), out);
+        Ok(())
+    }
+
+    /// Leaves a group.
+    ///
+    /// # Errors
+    ///
+    /// [`NameError::NotJoined`].
+    pub fn quit(
+        &self,
+        group: Name,
+        agent: Option<Name>,
+        out: &mut Outbox,
+    ) -> Result<(), CommandError> {
+        let member = (self.me, agent);
+        if self.groups.claim(&group, &member).is_none() {
+            return Err(NameError::NotJoined { group, agent: member.1 }.into());
+        }
+        publish_membership(&group, member.1.as_ref(), None, out);
+        Ok(())
+    }
+
+    /// Returns the epoch of an agent that runs on this node.
+    pub(super) fn check_agent(&self, agent: &Name) -> Result<Epoch, CommandError> {
+        let local_owner = self.owner(agent).filter(|owner| owner.node == self.me);
+        let agent_epoch = local_owner.map(|owner| owner.epoch).filter(|epoch| *epoch != Epoch(0));
+        agent_epoch.ok_or_else(|| NameError::NotRunningHere { agent: agent.clone() }.into())
+    }
+
+    /// Writes a claim of this node without consensus, to the backend of the namespace. The claim is
+    /// always replicated if it is on the name of an agent, or if its grant by consensus is pending.
+    pub(super) fn write(&self, name: &Name, claim: NameClaimRecord, out: &mut Outbox) {
+        let is_agent = claim.epoch != Epoch(0);
+        self.claim_storage(name, is_agent).write(name, Some(Arc::new(claim)), out);
+    }
+
+    /// Removes a claim of this node that [`Self::write`] wrote.
+    fn erase(&self, name: &Name, out: &mut Outbox) {
+        if let Some(claim) = self.unleased_claim(name) {
+            self.claim_storage(name, claim.epoch != Epoch(0)).write(name, None, out);
+        }
+    }
+
+    fn claim_storage(&self, name: &Name, is_agent: bool) -> &'static dyn ClaimStorage {
+        match self.backend(name.namespace()) {
+            NameBackend::Local if !is_agent => &LocalClaims,
+            NameBackend::Local | NameBackend::Replicated | NameBackend::Consensus => {
+                &ReplicatedClaims
+            }
+        }
+    }
+
+    /// Releases a name in all backends.
+    pub(super) fn withdraw(&mut self, name: &Name, out: &mut Outbox) {
+        self.erase(name, out);
+        self.grants.release(name);
+    }
+
+    /// Releases a name in all backends and determines the new owner.
+    pub(super) fn release_everywhere(
+        &mut self,
+        name: &Name,
+        gossip: &GossipState,
+        out: &mut Outbox,
+    ) {
+        self.withdraw(name, out);
+        self.resolve_owner(name, gossip, out);
+    }
+}

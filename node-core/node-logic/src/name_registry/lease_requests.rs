@@ -1,0 +1,571 @@
+//! Requests of this node to consensus about names, and the commands that wait for the responses.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    time::Duration,
+};
+
+use covey_cluster_logic::{
+    cluster_state::{LeaseUpdate, NameCommandError, Voters},
+    coordination,
+    name_leases::{NameClaim, NameLease, NameLeaseCommand, NameLeaseError, NameLeaseResponse},
+};
+use covey_types::{
+    ids::{Epoch, Name, Ticket},
+    lease::LockKey,
+    time::{Instant, Now},
+};
+
+use crate::{
+    gossip::GossipState,
+    name_registry::{
+        Registry,
+        backend::{ClaimStorage as _, LocalClaims},
+        grants::NameGrants,
+        waiting::WaitReply,
+    },
+    outbox::{CommandError, CommandOutcome, Effect, NameError, NameOutcome, Outbox},
+};
+
+/// Pending requests.
+#[derive(Debug, Default)]
+pub(super) struct LeaseRequests {
+    voters: Voters,
+    /// Claim requests that wait for the lease of this node.
+    queue: VecDeque<LeaseRequest>,
+    /// Requests that wait for their response.
+    in_flight: BTreeMap<Ticket, LeaseRequest>,
+    /// Requests that are sent at the end of the step.
+    outgoing: Vec<(Ticket, NameLeaseCommand)>,
+    commands: BTreeMap<Ticket, PendingCommand>,
+    answers: Vec<WaitReply>,
+    /// Time of the next retry of background requests.
+    retry_at: Instant,
+}
+
+/// Item with the position of its name in the command.
+type Positioned<T> = (usize, T);
+
+/// Name to release, and its fencing token.
+type NameRelease = (Name, u64);
+
+/// Request to consensus.
+#[derive(Clone, Debug)]
+struct LeaseRequest {
+    command: NameLeaseCommand,
+    /// Ticket of the command that caused the request, and the positions of the requested names in
+    /// that command; `None` for a background request.
+    origin: Option<(Ticket, Vec<usize>)>,
+    /// `true` if the request is repeated because its lease had expired at the first attempt.
+    is_retry: bool,
+}
+
+/// Command with names that wait for consensus.
+#[derive(Debug)]
+struct PendingCommand {
+    form: ReplyForm,
+    /// Names with their results; a result is `None` while the response of consensus is pending.
+    names: Vec<(Name, Option<Result<(), CommandError>>)>,
+    /// Index of the last log entry that changed a name of the command. The reply waits until this
+    /// node has applied that entry.
+    index: u64,
+}
+
+/// Form of the reply to a command.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum ReplyForm {
+    /// Result of each name.
+    Names,
+    /// Number of names released.
+    Count,
+    /// New revision of a single name.
+    Revision(u64),
+}
+
+/// Next step for one name of a command.
+#[derive(Debug)]
+pub(super) enum NameStep {
+    /// Nothing left to do.
+    Done,
+    /// Request the name from consensus.
+    Claim(NameClaim),
+    /// Release the grant with this token.
+    Release(u64),
+}
+
+impl LeaseRequests {
+    /// Interval between retries of background requests.
+    const RETRY_INTERVAL: Duration = Duration::from_secs(1);
+
+    fn has_background_requests(&self) -> bool {
+        self.queue.iter().chain(self.in_flight.values()).any(|request| request.origin.is_none())
+    }
+
+    pub(super) fn take_answers(&mut self) -> Vec<WaitReply> {
+        std::mem::take(&mut self.answers)
+    }
+}
+
+impl Registry {
+    /// Updates the reachable voters.
+    pub fn on_voters(&mut self, now: Now, voters: Voters, out: &mut Outbox) {
+        self.lease_requests.voters = voters;
+        self.send_background_requests(now, out);
+    }
+
+    /// Handles an update of the lease on this node's names.
+    pub fn on_lease_update(
+        &mut self,
+        now: Now,
+        claim: Epoch,
+        lease_update: LeaseUpdate,
+        gossip: &GossipState,
+        out: &mut Outbox,
+    ) {
+        let old_token = self.grants.token();
+        if !self.grants.on_lease_update(now.at, claim, lease_update) {
+            return;
+        }
+        if old_token != self.grants.token() {
+            self.resolve_own_names(gossip, out);
+        }
+        if self.grants.token().is_some() {
+            for request in std::mem::take(&mut self.lease_requests.queue) {
+                self.send(request, out);
+            }
+            self.send_background_requests(now, out);
+            self.release_lease_if_idle(out);
+        } else if !self.grants.is_requested() {
+            for request in std::mem::take(&mut self.lease_requests.queue) {
+                let failure = self.unavailable_error();
+                self.finish(request, Err(failure));
+            }
+            self.reply_to_finished_commands();
+        }
+    }
+
+    /// Applies grants from the log of the Raft group. `whole` is `true` if `names` lists all
+    /// grants, and `false` if it lists only the changed ones.
+    pub fn on_grants(
+        &mut self,
+        now: Now,
+        index: u64,
+        whole: bool,
+        names: Vec<(Name, Option<NameLease>)>,
+        gossip: &GossipState,
+        out: &mut Outbox,
+    ) {
+        let mut names: BTreeMap<Name, Option<NameLease>> = names.into_iter().collect();
+        if whole {
+            // Every known grant that `names` does not list is removed.
+            let removals = self.grants.iter().map(|(name, _)| (name.clone(), None));
+            names = removals.chain(std::mem::take(&mut names)).collect();
+        }
+        self.grants.set_applied(index);
+        for (name, grant) in names {
+            self.change_own_claim(&name, |registry| registry.grants.put(&name, grant));
+            let holder = self.grants.grant_of(&name).and_then(|grant| grant.claim.holder.clone());
+            // A name is released if its agent ended while the request was pending.
+            if holder.is_some_and(|agent| self.check_agent(&agent).is_err()) {
+                self.grants.release(&name);
+            }
+            self.resolve_owner(&name, gossip, out);
+        }
+        self.reply_to_finished_commands();
+        self.send_background_requests(now, out);
+    }
+
+    /// Handles the response to a request.
+    pub fn on_name_response(
+        &mut self,
+        now: Now,
+        ticket: Ticket,
+        result: Result<NameLeaseResponse, NameCommandError>,
+        gossip: &GossipState,
+        out: &mut Outbox,
+    ) {
+        let Some(mut request) = self.lease_requests.in_flight.remove(&ticket) else { return };
+        if result == Err(NameCommandError::Refused(NameLeaseError::Lapsed)) && !request.is_retry {
+            request.is_retry = true;
+            self.release_lease(gossip, out);
+            self.submit(now, request, out);
+            return;
+        }
+        // These errors mean that the release was not committed, so the names are still held.
+        if let (NameLeaseCommand::Release { names }, Some(_)) = (&request.command, &request.origin)
+            && matches!(result, Err(NameCommandError::NoQuorum(_) | NameCommandError::NoLeader))
+        {
+            for (name, token) in names {
+                self.grants.cancel_release(name, *token);
+                self.resolve_owner(name, gossip, out);
+            }
+        }
+        self.finish(request, result);
+        self.reply_to_finished_commands();
+    }
+
+    /// Stops trusting the grants of this node if its lease has expired.
+    pub fn check_lease(&mut self, now: Now, gossip: &GossipState, out: &mut Outbox) {
+        if self.grants.until().is_some_and(|until| until <= now.at) {
+            self.invalidate_grants(gossip, out);
+        }
+    }
+
+    /// Stops trusting the grants of this node until the lease is renewed, because the clock was
+    /// paused.
+    pub(super) fn invalidate_grants(&mut self, gossip: &GossipState, out: &mut Outbox) {
+        if self.grants.invalidate() {
+            self.resolve_own_names(gossip, out);
+        }
+    }
+
+    /// Releases the lease and thereby all granted names.
+    pub fn release_lease(&mut self, gossip: &GossipState, out: &mut Outbox) {
+        if let Some(claim) = self.grants.take_claim() {
+            out.effect(Effect::Release { lock: LockKey::names(self.me), claim });
+            self.resolve_own_names(gossip, out);
+        }
+    }
+
+    /// Sends the requests that a command needs; returns the outcome at once if none is needed.
+    pub(super) fn begin_command(
+        &mut self,
+        now: Now,
+        ticket: Ticket,
+        form: ReplyForm,
+        steps: Vec<(Name, Result<NameStep, CommandError>)>,
+        out: &mut Outbox,
+    ) -> Result<Option<CommandOutcome>, CommandError> {
+        let mut names = Vec::new();
+        let mut claims = Vec::new();
+        let mut releases = Vec::new();
+        for (position, (name, step)) in steps.into_iter().enumerate() {
+            let result = match step {
+                Ok(NameStep::Done) => Some(Ok(())),
+                Err(error) => Some(Err(error)),
+                Ok(NameStep::Claim(_) | NameStep::Release(_))
+                    if !self.lease_requests.voters.has_quorum() =>
+                {
+                    Some(Err(no_quorum(self.lease_requests.voters)))
+                }
+                Ok(NameStep::Claim(claim)) => {
+                    claims.push((position, claim));
+                    None
+                }
+                Ok(NameStep::Release(token)) => {
+                    // The name is released locally first, because another node may get it as soon
+                    // as the release is committed.
+                    self.grants.release(&name);
+                    LocalClaims.write(&name, None, out);
+                    releases.push((position, (name.clone(), token)));
+                    None
+                }
+            };
+            names.push((name, result));
+        }
+        let command = PendingCommand { form, names, index: 0 };
+        if claims.is_empty() && releases.is_empty() {
+            return command.outcome().map(Some);
+        }
+        self.lease_requests.commands.insert(ticket, command);
+        self.submit_all(now, Some(ticket), claims, releases, out);
+        Ok(None)
+    }
+
+    /// Requests new metadata for a granted name of this node.
+    pub(super) fn request_metadata_change(
+        &mut self,
+        now: Now,
+        ticket: Ticket,
+        lease_command: NameLeaseCommand,
+        out: &mut Outbox,
+    ) -> Result<(), CommandError> {
+        let NameLeaseCommand::SetMetadata { name, .. } = &lease_command else { return Ok(()) };
+        if !self.lease_requests.voters.has_quorum() {
+            return Err(no_quorum(self.lease_requests.voters));
+        }
+        let names = vec![(name.clone(), None)];
+        let command = PendingCommand { form: ReplyForm::Revision(0), names, index: 0 };
+        self.lease_requests.commands.insert(ticket, command);
+        self.submit(
+            now,
+            LeaseRequest {
+                command: lease_command,
+                origin: Some((ticket, vec![0])),
+                is_retry: false,
+            },
+            out,
+        );
+        Ok(())
+    }
+
+    /// Batches claims and releases into as few requests as the limits allow.
+    fn submit_all(
+        &mut self,
+        now: Now,
+        ticket: Option<Ticket>,
+        claims: Vec<Positioned<NameClaim>>,
+        releases: Vec<Positioned<NameRelease>>,
+        out: &mut Outbox,
+    ) {
+        let origin_of = |positions: Vec<usize>| ticket.map(|ticket| (ticket, positions));
+        let mut commands = Vec::new();
+        for batch in split_into_batches(claims, NameClaim::size) {
+            let (positions, names) = batch.into_iter().unzip();
+            // `send` fills in the token of the lease.
+            commands.push((origin_of(positions), NameLeaseCommand::Claim { lease: 0, names }));
+        }
+        for batch in split_into_batches(releases, |(name, _)| name.as_str().len()) {
+            let (positions, names) = batch.into_iter().unzip();
+            commands.push((origin_of(positions), NameLeaseCommand::Release { names }));
+        }
+        for (origin, command) in commands {
+            self.submit(now, LeaseRequest { command, origin, is_retry: false }, out);
+        }
+    }
+
+    /// Sends a request. A claim needs the lease of this node, so it is queued until the lease is
+    /// granted.
+    fn submit(&mut self, now: Now, request: LeaseRequest, out: &mut Outbox) {
+        let is_claim = matches!(request.command, NameLeaseCommand::Claim { .. });
+        if !is_claim || self.grants.token().is_some() {
+            return self.send(request, out);
+        }
+        self.lease_requests.queue.push_back(request);
+        if !self.grants.is_requested() {
+            let lock = LockKey::names(self.me);
+            let claim = out.epoch(now);
+            self.grants.begin_claim(claim);
+            out.effect(Effect::Claim { lock, claim, lease: NameGrants::LEASE });
+        }
+    }
+
+    fn send(&mut self, mut request: LeaseRequest, out: &mut Outbox) {
+        if let (NameLeaseCommand::Claim { lease, .. }, Some(token)) =
+            (&mut request.command, self.grants.token())
+        {
+            *lease = token;
+        }
+        let ticket = out.ticket();
+        self.lease_requests.outgoing.push((ticket, request.command.clone()));
+        self.lease_requests.in_flight.insert(ticket, request);
+    }
+
+    /// Sends the collected requests at the end of a step, after all services saw the releases.
+    pub fn send_lease_requests(&mut self, out: &mut Outbox) {
+        for (ticket, command) in self.lease_requests.outgoing.drain(..) {
+            out.effect(Effect::ProposeNameLease { ticket, command });
+        }
+    }
+
+    /// Sends the requests that no command waits for: claims on the names in `ungranted`, and
+    /// releases of the names that this node has released locally.
+    pub(super) fn send_background_requests(&mut self, now: Now, out: &mut Outbox) {
+        let is_due =
+            self.lease_requests.retry_at <= now.at && self.lease_requests.voters.has_quorum();
+        if !is_due || self.lease_requests.has_background_requests() || !self.has_background_work() {
+            return;
+        }
+        self.lease_requests.retry_at = now.at + LeaseRequests::RETRY_INTERVAL;
+        let to_claim = |name: &Name| {
+            let claim = self.unleased_claim(name)?;
+            let released_token = self.grants.releasing().get(name).copied();
+            let name_claim = NameClaim {
+                name: name.clone(),
+                holder: claim.holder.clone(),
+                replaces_token: released_token,
+                since: claim.since,
+                revision: claim.revision,
+                metadata: claim.metadata.clone(),
+            };
+            Some((0, name_claim))
+        };
+        let claims = self.ungranted.iter().filter_map(to_claim).collect();
+        let releasing = self.grants.releasing().iter();
+        let releasing = releasing.filter(|(name, _)| !self.ungranted.contains(*name));
+        let releases = releasing.map(|(name, token)| (0, (name.clone(), *token))).collect();
+        self.submit_all(now, None, claims, releases, out);
+    }
+
+    /// Returns `true` if claims or releases remain to be sent in the background.
+    fn has_background_work(&self) -> bool {
+        !self.ungranted.is_empty() || !self.grants.releasing().is_empty()
+    }
+
+    /// Returns the time of the next retry of background requests.
+    pub(super) fn next_background_retry(&self) -> Option<Instant> {
+        let is_retry_needed = self.has_background_work()
+            && self.lease_requests.voters.has_quorum()
+            && !self.lease_requests.has_background_requests();
+        is_retry_needed.then_some(self.lease_requests.retry_at)
+    }
+
+    fn release_lease_if_idle(&mut self, out: &mut Outbox) {
+        let holds_names = self.grants.iter().any(|(_, grant)| grant.node == self.me)
+            || !self.lease_requests.in_flight.is_empty();
+        if self.grants.update_idle(holds_names)
+            && let Some(claim) = self.grants.take_claim()
+        {
+            out.effect(Effect::Release { lock: LockKey::names(self.me), claim });
+        }
+    }
+
+    /// Records the response to a request in the command that caused the request.
+    fn finish(
+        &mut self,
+        request: LeaseRequest,
+        result: Result<NameLeaseResponse, NameCommandError>,
+    ) {
+        let Some((ticket, positions)) = request.origin else { return };
+        let Some(command) = self.lease_requests.commands.get_mut(&ticket) else { return };
+        let mut refusals: BTreeMap<usize, NameLeaseError> = BTreeMap::new();
+        if let Ok(response) = &result {
+            command.index = command.index.max(response.index());
+        }
+        let failure = match result {
+            Ok(NameLeaseResponse::Claimed { refused: refused_names, .. }) => {
+                let to_index =
+                    |request_position: u32| usize::try_from(request_position).unwrap_or(usize::MAX);
+                refusals.extend(
+                    refused_names
+                        .into_iter()
+                        .map(|(request_position, reason)| (to_index(request_position), reason)),
+                );
+                None
+            }
+            Ok(NameLeaseResponse::MetadataSet { revision, .. }) => {
+                command.form = ReplyForm::Revision(revision);
+                None
+            }
+            Ok(NameLeaseResponse::Released { .. }) => None,
+            Err(failure) => Some(failure),
+        };
+        for (request_position, position) in positions.into_iter().enumerate() {
+            let Some((name, outcome)) = command.names.get_mut(position) else { continue };
+            let reason = refusals
+                .remove(&request_position)
+                .map(NameCommandError::Refused)
+                .or_else(|| failure.clone());
+            *outcome = Some(reason.map_or(Ok(()), |reason| Err(to_command_error(name, reason))));
+        }
+    }
+
+    /// Replies to each command whose names all have results, once this node has applied the log
+    /// entries of that command.
+    fn reply_to_finished_commands(&mut self) {
+        let applied_index = self.grants.index();
+        let is_finished = |command: &PendingCommand| {
+            command.index <= applied_index
+                && command.names.iter().all(|(_, outcome)| outcome.is_some())
+        };
+        let tickets: Vec<Ticket> = self
+            .lease_requests
+            .commands
+            .iter()
+            .filter(|(_, command)| is_finished(command))
+            .map(|(ticket, _)| *ticket)
+            .collect();
+        for ticket in tickets {
+            if let Some(command) = self.lease_requests.commands.remove(&ticket) {
+                self.lease_requests.answers.push((ticket, command.outcome()));
+            }
+        }
+    }
+
+    fn unavailable_error(&self) -> NameCommandError {
+        let voters = self.lease_requests.voters;
+        if voters.has_quorum() {
+            NameCommandError::NoLeader
+        } else {
+            NameCommandError::NoQuorum(voters)
+        }
+    }
+
+    fn resolve_own_names(&mut self, gossip: &GossipState, out: &mut Outbox) {
+        let own_names = self.grants.iter().filter(|(_, grant)| grant.node == self.me);
+        let own_names: BTreeSet<Name> = own_names.map(|(name, _)| name.clone()).collect();
+        for name in own_names {
+            self.resolve_owner(&name, gossip, out);
+        }
+    }
+}
+
+impl PendingCommand {
+    fn outcome(self) -> Result<CommandOutcome, CommandError> {
+        let outcomes = self
+            .names
+            .into_iter()
+            .map(|(_, outcome)| outcome.unwrap_or(Err(NameError::Unknown.into())));
+        match self.form {
+            ReplyForm::Names => Ok(CommandOutcome::Names(outcomes.collect())),
+            ReplyForm::Count => {
+                let results = outcomes.collect::<Result<Vec<()>, CommandError>>()?;
+                let count = u32::try_from(results.len()).unwrap_or(u32::MAX);
+                Ok(CommandOutcome::Name(NameOutcome::Count(count)))
+            }
+            ReplyForm::Revision(revision) => {
+                outcomes.collect::<Result<(), CommandError>>()?;
+                Ok(CommandOutcome::Name(NameOutcome::Revision(revision)))
+            }
+        }
+    }
+}
+
+/// Splits items into batches that fit one request each.
+fn split_into_batches<T>(
+    items: Vec<Positioned<T>>,
+    size: impl Fn(&T) -> usize,
+) -> Vec<Vec<Positioned<T>>> {
+    let mut batches = Vec::new();
+    let mut batch = Vec::new();
+    let mut bytes = 0;
+    for (position, item) in items {
+        let item_bytes = size(&item);
+        let is_full = batch.len() == NameLeaseCommand::MAX_NAMES
+            || bytes + item_bytes > NameLeaseCommand::MAX_BYTES;
+        if is_full && !batch.is_empty() {
+            batches.push(std::mem::take(&mut batch));
+            bytes = 0;
+        }
+        bytes += item_bytes;
+        batch.push((position, item));
+    }
+    if !batch.is_empty() {
+        batches.push(batch);
+    }
+    batches
+}
+
+fn no_quorum(Voters { have, need }: Voters) -> CommandError {
+    CommandError::NoQuorum { have, need: need.max(1) }
+}
+
+/// Converts the failure of a request into the error for one name.
+fn to_command_error(name: &Name, failure: NameCommandError) -> CommandError {
+    let name = name.clone();
+    match failure {
+        NameCommandError::NoQuorum(voters) => no_quorum(voters),
+        NameCommandError::NoLeader | NameCommandError::Refused(NameLeaseError::Lapsed) => {
+            NameError::NoLeader.into()
+        }
+        NameCommandError::Unknown => NameError::Unknown.into(),
+        NameCommandError::Refused(NameLeaseError::Taken { by }) => {
+            CommandError::NameTaken { name, owner: by }
+        }
+        NameCommandError::Refused(NameLeaseError::HeldFor { holder }) => {
+            NameError::HeldHere { name, holder }.into()
+        }
+        NameCommandError::Refused(NameLeaseError::Fenced { .. }) => {
+            CommandError::NotRegistered { name }
+        }
+        NameCommandError::Refused(NameLeaseError::Conflict { revision }) => {
+            NameError::Conflict { name, revision }.into()
+        }
+        NameCommandError::Refused(NameLeaseError::OutOfSpace { capacity }) => {
+            coordination::CoordinationError::OutOfSpace { capacity }.into()
+        }
+        NameCommandError::Refused(
+            NameLeaseError::Full { capacity } | NameLeaseError::TooMany { max: capacity, .. },
+        ) => coordination::CoordinationError::Full { capacity }.into(),
+    }
+}

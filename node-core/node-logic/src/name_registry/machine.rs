@@ -1,0 +1,438 @@
+//! State transitions of the registry.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+    time::Duration,
+};
+
+use covey_types::{
+    agent::{AgentSpec, AgentStatus},
+    ids::{Epoch, Name, NodeId},
+    name_claim::{NameBackend, NameClaimRecord, NodeOffer},
+    time::{Instant, Now, Wall},
+};
+
+use crate::{
+    gossip::GossipState,
+    name_registry::{
+        Groups, MemberView, NameIndex, RecentChanges,
+        entry::Claims,
+        grants::NameGrants,
+        lease_requests::LeaseRequests,
+        waiting::{WaitReply, WaitingCommands},
+    },
+    outbox::{HandOffStep, InternalEvent, Liveness, NameOwner, Outbox},
+    records::{GroupMembership, NodeRecord, NodeRecordKey, SharedKey},
+};
+
+/// Claims on names, their owners, and the search index.
+#[derive(Debug)]
+pub struct Registry {
+    pub(super) me: NodeId,
+    /// Claims on each name, including those of nodes that are not live.
+    pub(super) claims: BTreeMap<Name, Claims>,
+    /// Agent statuses reported by nodes, live or not.
+    pub(super) statuses: BTreeMap<Name, BTreeMap<NodeId, Arc<AgentStatus>>>,
+    pub(super) index: NameIndex,
+    pub(super) groups: Groups,
+    pub(super) changes: RecentChanges,
+    pub(super) waiting_commands: WaitingCommands,
+    /// Nodes with a losing claim on each name, whose conflict watchers were already notified of.
+    pub(super) conflicts: BTreeMap<Name, BTreeSet<NodeId>>,
+    /// Live nodes. Only their claims can win.
+    pub(super) present: BTreeSet<NodeId>,
+    /// Names of agents that this node handed off. The new node is expected to win each name; this
+    /// node keeps its claim until the old instance ends.
+    pub(super) handed_off: BTreeSet<Name>,
+    /// Names of this node by the agent that they are held for.
+    pub(super) names_by_agent: BTreeMap<Name, BTreeSet<Name>>,
+    /// Backends of namespaces that are not `replicated`.
+    pub(super) backends: BTreeMap<String, NameBackend>,
+    pub(super) grants: NameGrants,
+    /// Pending requests to consensus.
+    pub(super) lease_requests: LeaseRequests,
+    /// Names of this node that consensus has yet to grant. Their claims are replicated until then.
+    pub(super) ungranted: BTreeSet<Name>,
+    /// Number of names that this node claims or was granted.
+    pub(super) own_count: usize,
+    /// Greatest revision seen.
+    pub(super) revision: u64,
+}
+
+impl Registry {
+    /// Safety margin before the end of its lease, at which a node stops using its granted names.
+    pub const LEASE_MARGIN: Duration = NameGrants::MARGIN;
+    /// Maximum number of names that one node may claim; a hundred names take a tenth of a mebibyte.
+    pub const CAPACITY: usize = 200_000;
+
+    /// Creates an empty registry.
+    #[must_use]
+    pub fn new(me: NodeId) -> Self {
+        Self {
+            me,
+            claims: BTreeMap::new(),
+            statuses: BTreeMap::new(),
+            index: NameIndex::default(),
+            groups: Groups::default(),
+            changes: RecentChanges::default(),
+            waiting_commands: WaitingCommands::default(),
+            conflicts: BTreeMap::new(),
+            present: BTreeSet::from([me]),
+            handed_off: BTreeSet::new(),
+            names_by_agent: BTreeMap::new(),
+            backends: BTreeMap::new(),
+            grants: NameGrants::new(me),
+            lease_requests: LeaseRequests::default(),
+            ungranted: BTreeSet::new(),
+            own_count: 0,
+            revision: 0,
+        }
+    }
+
+    /// Returns the owner of `name`.
+    #[must_use]
+    pub fn owner(&self, name: &Name) -> Option<NameOwner> {
+        self.index.row(name)?.owner()
+    }
+
+    /// Returns every owned name, sorted.
+    pub fn owners(&self) -> impl Iterator<Item = (&Name, NameOwner)> {
+        self.index.rows().iter().filter_map(|(name, row)| Some((name, row.owner()?)))
+    }
+
+    /// Returns the claim of `node` on `name`.
+    #[must_use]
+    pub fn claim(&self, name: &Name, node: NodeId) -> Option<&NameClaimRecord> {
+        let unleased = self.claims.get(name).and_then(|claims| claims.of(node));
+        let find_grant = || self.grants.get(name).filter(|grant| grant.node == node);
+        unleased.or_else(|| find_grant().map(|grant| &grant.claim)).map(|claim| &**claim)
+    }
+
+    /// Returns the claim of this node on `name` in a backend other than `consensus`.
+    pub(super) fn unleased_claim(&self, name: &Name) -> Option<&Arc<NameClaimRecord>> {
+        self.claims.get(name)?.of(self.me)
+    }
+
+    /// Returns the backend of a namespace.
+    #[must_use]
+    pub fn backend(&self, namespace: &str) -> NameBackend {
+        self.backends.get(namespace).copied().unwrap_or_default()
+    }
+
+    /// Returns the search index.
+    #[must_use]
+    pub fn index(&self) -> &NameIndex {
+        &self.index
+    }
+
+    /// Returns the change log for watchers.
+    #[must_use]
+    pub fn changes(&self) -> &RecentChanges {
+        &self.changes
+    }
+
+    /// Returns the live members of a group, sorted by node and agent.
+    #[must_use]
+    pub fn members(&self, group: &Name) -> Vec<MemberView> {
+        self.groups.members(group, |node| self.present.contains(&node))
+    }
+
+    /// Returns every group with a live member, and the number of live members.
+    #[must_use]
+    pub fn groups(&self) -> Vec<(Name, u32)> {
+        self.groups.sizes(|node| self.present.contains(&node))
+    }
+
+    /// Returns the replies to commands that waited.
+    pub(crate) fn take_answers(&mut self) -> Vec<WaitReply> {
+        let mut answers = self.waiting_commands.take_answers();
+        answers.append(&mut self.lease_requests.take_answers());
+        answers
+    }
+
+    /// Ends expired waits, and retries background requests to consensus.
+    pub fn on_timeout(&mut self, now: Now, out: &mut Outbox) {
+        self.waiting_commands.on_timeout(now);
+        self.send_background_requests(now, out);
+    }
+
+    /// Returns the time at which [`Self::on_timeout`] is due.
+    #[must_use]
+    pub fn next_timeout(&self) -> Option<Instant> {
+        let due = [
+            self.waiting_commands.next_timeout(),
+            self.grants.until(),
+            self.next_background_retry(),
+        ];
+        due.into_iter().flatten().min()
+    }
+
+    /// Handles an event of another service.
+    pub fn on_internal_event(
+        &mut self,
+        now: Now,
+        event: &InternalEvent,
+        gossip: &GossipState,
+        out: &mut Outbox,
+    ) {
+        #[expect(
+            clippy::wildcard_enum_match_arm,
+            reason = "a service handles only the events that concern it"
+        )]
+        match event {
+            InternalEvent::RecordChanged(origin, key) => {
+                self.on_record(*origin, key, gossip, out);
+            }
+            InternalEvent::WriteLocalClaim(name, claim) => {
+                self.put_claim(self.me, name, claim.clone(), gossip, out);
+            }
+            InternalEvent::LivenessChanged(node, liveness) => {
+                self.on_liveness(*node, *liveness, gossip, out);
+            }
+            InternalEvent::SharedChanged(
+                SharedKey::Spec(name) | SharedKey::Update(name) | SharedKey::UpdateFailure(name),
+            ) => self.on_spec(name, gossip, out),
+            InternalEvent::SharedChanged(SharedKey::Namespace(namespace)) => {
+                self.follow_backend(namespace, gossip, out);
+                self.send_background_requests(now, out);
+            }
+            InternalEvent::SharedChanged(SharedKey::Cleanup(namespace)) => {
+                self.follow_cleanup(namespace, gossip, out);
+            }
+            InternalEvent::AgentRunning(spec, epoch) => {
+                self.handed_off.remove(&spec.name);
+                self.on_agent_started(now, spec, *epoch, out);
+            }
+            InternalEvent::HandOff(name, _, HandOffStep::Sent) => {
+                self.handed_off.insert(name.clone());
+            }
+            InternalEvent::HandOff(name, _, HandOffStep::Fails) => {
+                self.handed_off.remove(name);
+            }
+            InternalEvent::AgentGone(name, epoch) => {
+                self.on_agent_gone(name, *epoch, gossip, out);
+            }
+            InternalEvent::Resumed => self.invalidate_grants(gossip, out),
+            _ => {}
+        }
+    }
+
+    fn on_record(
+        &mut self,
+        origin: NodeId,
+        key: &NodeRecordKey,
+        gossip: &GossipState,
+        out: &mut Outbox,
+    ) {
+        let value = gossip.record_of(origin, key);
+        let claim = match value {
+            Some(NodeRecord::Claim(claim)) => Some(Arc::clone(claim)),
+            Some(_) | None => None,
+        };
+        match key {
+            NodeRecordKey::Summary
+            | NodeRecordKey::Views
+            | NodeRecordKey::Later(_)
+            | NodeRecordKey::StartFailure(_)
+            | NodeRecordKey::Unmet
+            | NodeRecordKey::Images(_)
+            | NodeRecordKey::Spare(_)
+            | NodeRecordKey::Forwarding(_)
+            | NodeRecordKey::Snapshot(_)
+            | NodeRecordKey::Data(_)
+            | NodeRecordKey::Migration => {}
+            // A claim of the backend `local` is not in the node's shard, so its absence there is no
+            // removal.
+            NodeRecordKey::Claim(name)
+                if origin == self.me && claim.is_none() && self.is_local_claim(name) => {}
+            NodeRecordKey::Claim(name) => self.put_claim(origin, name, claim, gossip, out),
+            NodeRecordKey::Agent(name) => {
+                match value {
+                    Some(NodeRecord::Agent(status)) => {
+                        let statuses = self.statuses.entry(name.clone()).or_default();
+                        statuses.insert(origin, Arc::clone(status));
+                    }
+                    Some(_) | None => {
+                        if let Some(statuses) = self.statuses.get_mut(name) {
+                            statuses.remove(&origin);
+                            if statuses.is_empty() {
+                                self.statuses.remove(name);
+                            }
+                        }
+                    }
+                }
+                self.resolve_owner(name, gossip, out);
+            }
+            NodeRecordKey::Joined(membership) => {
+                let is_live = self.present.contains(&origin);
+                let member = (origin, membership.agent.clone());
+                self.groups.put(&membership.group, member, claim, is_live, &mut self.changes);
+            }
+        }
+    }
+
+    /// Updates the index entries of an agent and its replicas after a change of the specification.
+    fn on_spec(&mut self, name: &Name, gossip: &GossipState, out: &mut Outbox) {
+        let has_prefix = |(agent, _): &(&Name, _)| agent.as_str().starts_with(name.as_str());
+        let matching_statuses = self.statuses.range(name.clone()..).take_while(has_prefix);
+        let names: Vec<Name> = matching_statuses.map(|(agent, _)| agent.clone()).collect();
+        for agent in names {
+            self.resolve_owner(&agent, gossip, out);
+        }
+    }
+
+    fn on_liveness(
+        &mut self,
+        node: NodeId,
+        liveness: Liveness,
+        gossip: &GossipState,
+        out: &mut Outbox,
+    ) {
+        let present = liveness == Liveness::Present;
+        let has_changed =
+            if present { self.present.insert(node) } else { self.present.remove(&node) };
+        if has_changed {
+            self.groups.on_liveness_change(node, present, &mut self.changes);
+        }
+        for (key, _) in gossip.records_of(node) {
+            if let NodeRecordKey::Claim(name) | NodeRecordKey::Agent(name) = key {
+                self.resolve_owner(name, gossip, out);
+            }
+        }
+        let grants = self.grants.iter().filter(|(_, grant)| grant.node == node);
+        for name in grants.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
+            self.resolve_owner(&name, gossip, out);
+        }
+    }
+
+    fn on_agent_started(&mut self, now: Now, spec: &AgentSpec, epoch: Epoch, out: &mut Outbox) {
+        let since = claim_time(now, out);
+        let claim = NameClaimRecord {
+            epoch,
+            revision: self.next_revision(since.0),
+            metadata: spec.metadata.clone(),
+            offer: Some(offer(spec)),
+            ..NameClaimRecord::without_metadata(since)
+        };
+        self.write(&spec.name, claim, out);
+    }
+
+    /// Releases the name of an agent that ended, and all names held for it (N3).
+    fn on_agent_gone(
+        &mut self,
+        agent: &Name,
+        epoch: Epoch,
+        gossip: &GossipState,
+        out: &mut Outbox,
+    ) {
+        if self.claim(agent, self.me).is_none_or(|claim| claim.epoch != epoch) {
+            return;
+        }
+        let held_names = self.names_by_agent.get(agent).into_iter().flatten();
+        for name in [agent.clone()].into_iter().chain(held_names.cloned()).collect::<Vec<_>>() {
+            self.release_everywhere(&name, gossip, out);
+        }
+        for (group, member) in self.groups.of(self.me) {
+            if member.as_ref() == Some(agent) {
+                publish_membership(group, Some(agent), None, out);
+            }
+        }
+    }
+
+    fn put_claim(
+        &mut self,
+        origin: NodeId,
+        name: &Name,
+        claim: Option<Arc<NameClaimRecord>>,
+        gossip: &GossipState,
+        out: &mut Outbox,
+    ) {
+        if origin == self.me && claim.is_none() {
+            self.handed_off.remove(name);
+        }
+        // Later revisions of this node must exceed this one, even if it comes from a clock that is
+        // far ahead.
+        self.revision = self.revision.max(claim.as_ref().map_or(0, |claim| claim.revision));
+        let put = |registry: &mut Self| {
+            let claims = registry.claims.entry(name.clone()).or_default();
+            claims.put(origin, claim);
+            if claims.as_slice().is_empty() {
+                registry.claims.remove(name);
+            }
+        };
+        if origin == self.me {
+            self.change_own_claim(name, put);
+            self.track_ungranted(name);
+        } else {
+            put(self);
+        }
+        self.resolve_owner(name, gossip, out);
+    }
+
+    /// Returns `true` if this node holds `name` without replicating it.
+    fn is_local_claim(&self, name: &Name) -> bool {
+        self.backend(name.namespace()) == NameBackend::Local
+            && self.unleased_claim(name).is_some_and(|claim| claim.epoch == Epoch(0))
+    }
+
+    /// Runs `change`, which may alter the claim of this node on `name`, and updates `own_count` and
+    /// `names_by_agent` accordingly.
+    pub(super) fn change_own_claim(&mut self, name: &Name, change: impl FnOnce(&mut Self)) {
+        let before = self.own_claim(name).map(|claim| claim.holder.clone());
+        change(self);
+        let after = self.own_claim(name).map(|claim| claim.holder.clone());
+        self.own_count =
+            self.own_count + usize::from(after.is_some()) - usize::from(before.is_some());
+        let old_holder = before.flatten();
+        let new_holder = after.flatten();
+        if old_holder == new_holder {
+            return;
+        }
+        if let Some(names) =
+            old_holder.as_ref().and_then(|holder| self.names_by_agent.get_mut(holder))
+        {
+            names.remove(name);
+        }
+        self.names_by_agent
+            .retain(|holder, names| Some(holder) != old_holder.as_ref() || !names.is_empty());
+        if let Some(holder) = new_holder {
+            self.names_by_agent.entry(holder).or_default().insert(name.clone());
+        }
+    }
+
+    /// Returns the claim of this node on a name, or its applied grant.
+    fn own_claim(&self, name: &Name) -> Option<&Arc<NameClaimRecord>> {
+        self.unleased_claim(name).or_else(|| Some(&self.grants.grant_of(name)?.claim))
+    }
+
+    /// Returns a revision above all seen ones, so that compare-and-set never matches an earlier
+    /// registration of a name.
+    pub(super) fn next_revision(&mut self, now: Wall) -> u64 {
+        self.revision = (self.revision + 1).max(now.0);
+        self.revision
+    }
+}
+
+pub(super) fn offer(spec: &AgentSpec) -> Arc<NodeOffer> {
+    let kind = spec.runtime.kind();
+    let capabilities = spec.capabilities.clone();
+    Arc::new(NodeOffer { kind, capabilities })
+}
+
+pub(super) fn publish_membership(
+    group: &Name,
+    agent: Option<&Name>,
+    claim: Option<NameClaimRecord>,
+    out: &mut Outbox,
+) {
+    let place = GroupMembership { group: group.clone(), agent: agent.cloned() };
+    let key = NodeRecordKey::Joined(Arc::new(place));
+    let value = claim.map(|claim| NodeRecord::Claim(Arc::new(claim)));
+    out.publish_record(key, value);
+}
+
+pub(super) fn claim_time(now: Now, out: &mut Outbox) -> (Wall, u32) {
+    let stamp = out.stamp(now);
+    (stamp.wall, stamp.counter)
+}

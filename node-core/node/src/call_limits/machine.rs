@@ -1,0 +1,385 @@
+//! The [`Guard`] of a node: rules, circuit breakers, bulkheads, and rate limits.
+
+use std::{
+    fmt,
+    sync::{
+        Arc,
+        atomic::{AtomicU32, Ordering},
+    },
+    time::Duration,
+};
+
+use arc_swap::ArcSwap;
+use covey_cluster_logic::{
+    call_limits::{
+        self, BreakerChange, BreakerPhase, BreakerRule, BreakerState, BulkheadEntry, BulkheadFull,
+        BulkheadRule, GateView, GuardError, GuardView, Limiter, OpenPeriod, Quota, QuotaRequest,
+        QuotaState, RateRules, RemoteBreakerChange, TokenGrant,
+    },
+    settings::Values,
+};
+use covey_os::{clock::Clock, task::TaskSet};
+use covey_types::{Instant, Name, NodeId};
+use futures::future::BoxFuture;
+use parking_lot::{Mutex, MutexGuard};
+use tokio::{
+    sync::{Notify, oneshot, watch},
+    time::timeout_at,
+};
+
+use super::{
+    Permit,
+    gates::{Gate, Gates, SharedGate},
+    permit::BulkheadPlace,
+    rates::TakenTokens,
+    unpublished::UnpublishedChanges,
+};
+
+/// Guards of one node; cheap to clone.
+#[derive(Clone, Debug)]
+pub(crate) struct Guard(pub(super) Arc<GuardInner>);
+
+pub(super) struct GuardInner {
+    pub(super) clock: Clock,
+    pub(super) rules: ArcSwap<Rules>,
+    pub(super) gates: Gates,
+    limiter: Mutex<Limiter>,
+    /// Notified at the end of each quota request.
+    pub(super) quota_answered: Notify,
+    /// Number of the last rate limit reset that this node has applied.
+    pub(super) resets: watch::Sender<u64>,
+    /// State changes of circuit breakers that are not yet published as events.
+    pub(super) unpublished: UnpublishedChanges,
+    pub(super) tokens: Arc<dyn TokenSource>,
+    /// Number of nodes that divide a cluster-wide rate limit among themselves while there is no
+    /// majority.
+    parties: AtomicU32,
+    /// Quota requests in progress.
+    pub(super) tasks: TaskSet,
+}
+
+/// Rules for all guards of a node.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Rules {
+    pub(crate) breaker: BreakerRule,
+    pub(crate) bulkhead: BulkheadRule,
+    pub(crate) rates: RateRules,
+}
+
+/// Source of tokens for cluster-wide rate limits.
+pub(crate) trait TokenSource: Send + Sync {
+    /// Requests a token grant; `None` without a majority.
+    fn request_tokens(
+        &self,
+        request: QuotaRequest,
+        timeout: Duration,
+    ) -> BoxFuture<'_, Option<TokenGrant>>;
+
+    /// Returns the remaining tokens of a rate limit as known to this node; `None` without a Raft
+    /// group.
+    fn quota_state(&self, key: &str, quota: &Quota) -> Option<QuotaState>;
+}
+
+impl From<&Values> for Rules {
+    fn from(values: &Values) -> Self {
+        Self {
+            breaker: BreakerRule {
+                failures: values.breaker_failures,
+                percent: values.breaker_percent,
+                window: values.breaker_window,
+                recovery: values.breaker_recovery,
+                probes: values.breaker_probes,
+                successes: values.breaker_successes,
+            },
+            bulkhead: BulkheadRule {
+                concurrency: values.calls_concurrency,
+                queue: values.calls_queue,
+                wait: values.calls_queue_wait,
+            },
+            rates: values.rates.clone(),
+        }
+    }
+}
+
+impl Guard {
+    /// Maximum number of listed entries of each kind.
+    pub(super) const MAX_LISTED: usize = 1_000;
+
+    pub(crate) fn new(me: NodeId, rules: Rules, tokens: Arc<dyn TokenSource>) -> Self {
+        Self(Arc::new(GuardInner {
+            clock: Clock::start(),
+            rules: ArcSwap::from_pointee(rules),
+            gates: Gates::new(me),
+            limiter: Mutex::default(),
+            quota_answered: Notify::new(),
+            resets: watch::Sender::new(0),
+            unpublished: UnpublishedChanges::default(),
+            tokens,
+            parties: AtomicU32::new(1),
+            tasks: TaskSet::default(),
+        }))
+    }
+
+    /// Replaces the rules.
+    pub(crate) fn set_rules(&self, rules: Rules) {
+        let old_rules = self.0.rules.swap(Arc::new(rules));
+        let bulkhead = self.0.rules.load().bulkhead;
+        if old_rules.bulkhead != bulkhead {
+            self.0.gates.all().iter().for_each(|(_, gate)| gate.lock().advance(&bulkhead));
+        }
+    }
+
+    /// Sets the number of nodes that divide a cluster-wide rate limit among themselves while there
+    /// is no majority.
+    pub(crate) fn set_parties(&self, parties: usize) {
+        let parties = u32::try_from(parties).unwrap_or(u32::MAX).max(1);
+        self.0.parties.store(parties, Ordering::Relaxed);
+    }
+
+    /// Admits a call by `actor` to `method` of the agent `name`, and waits for a free slot. Returns
+    /// the new state of the circuit breaker if the call changed it.
+    ///
+    /// # Errors
+    ///
+    /// Names the guard that rejected the call, and the reason.
+    pub(crate) async fn enter(
+        &self,
+        actor: Option<&Name>,
+        name: &Name,
+        method: &str,
+        now: tokio::time::Instant,
+        deadline: tokio::time::Instant,
+    ) -> Result<(Permit, Option<BreakerChange>), GuardError> {
+        let (taken_tokens, now) = if self.0.rules.load().rates.is_empty() {
+            (TakenTokens::default(), self.0.clock.at(now))
+        } else {
+            let taken_tokens =
+                self.take_tokens(actor, &format!("agent.call:{name}:{method}"), deadline).await?;
+            (taken_tokens, self.now())
+        };
+        let result = self.acquire_permit(name, now, deadline).await;
+        match result {
+            Ok((mut permit, breaker_change)) => {
+                permit.tokens = taken_tokens;
+                Ok((permit, breaker_change))
+            }
+            Err(error) => {
+                self.return_tokens(&taken_tokens);
+                tracing::debug!(agent = %name, %error, "call refused by a guard");
+                Err(error)
+            }
+        }
+    }
+
+    /// Passes the circuit breaker and the bulkhead of `name`, and waits in the bulkhead's queue if
+    /// necessary.
+    async fn acquire_permit(
+        &self,
+        name: &Name,
+        now: Instant,
+        deadline: tokio::time::Instant,
+    ) -> Result<(Permit, Option<BreakerChange>), GuardError> {
+        let (breaker_rule, bulkhead_rule) = {
+            let rules = self.0.rules.load();
+            (rules.breaker, rules.bulkhead)
+        };
+        let shared_gate = self.0.gates.open(name, now);
+        let mut admission = None;
+        let (place, breaker_change, pass) = {
+            let mut gate = shared_gate.lock();
+            let (pass, breaker_change) =
+                gate.breaker.admit(now, &breaker_rule).map_err(|open_period| {
+                    gate.rejected_by_breaker += 1;
+                    breaker_error(name, open_period, now)
+                })?;
+            let make_waiter = || {
+                let (sender, reply) = oneshot::channel();
+                admission = Some(reply);
+                sender
+            };
+            match gate.bulkhead.enter(&bulkhead_rule, make_waiter) {
+                Ok(BulkheadEntry::Runs) => (BulkheadPlace::Running, breaker_change, pass),
+                Ok(BulkheadEntry::Waits(ticket)) => {
+                    (BulkheadPlace::Queued(ticket), breaker_change, pass)
+                }
+                Err(full) => {
+                    gate.rejected_by_bulkhead += 1;
+                    // The call is not made, so its pass is returned without a result. If the call
+                    // was a probe of the circuit breaker, a later call takes its place.
+                    gate.breaker.record_result(
+                        now,
+                        &breaker_rule,
+                        pass,
+                        call_limits::CallResult::Inconclusive,
+                    );
+                    return Err(bulkhead_error(name, full, &bulkhead_rule, Duration::ZERO));
+                }
+            }
+        };
+        let mut permit = Permit::new(self.clone(), shared_gate, pass, place);
+        if let Some(admission) = &mut admission {
+            let wait_deadline = deadline.min(tokio::time::Instant::now() + bulkhead_rule.wait);
+            let was_admitted = timeout_at(wait_deadline, admission).await.is_ok();
+            permit.end_wait(was_admitted).map_err(|full| {
+                bulkhead_error(name, full, &bulkhead_rule, self.now().since(now))
+            })?;
+            permit.recheck().map_err(|open_period| breaker_error(name, open_period, self.now()))?;
+        }
+        Ok((permit, breaker_change))
+    }
+
+    /// Applies a state change of another node's circuit breaker for `name`.
+    pub(crate) fn apply_remote_change(&self, name: &Name, remote_change: RemoteBreakerChange) {
+        let rule = self.0.rules.load().breaker;
+        let now = self.now();
+        let gate = match remote_change.change {
+            BreakerChange::Opened { .. } if self.0.gates.has_room(name) => {
+                self.0.gates.open(name, now)
+            }
+            BreakerChange::Opened { .. } => return,
+            BreakerChange::Closed | BreakerChange::Probing { .. } => {
+                let Some(gate) = self.0.gates.get(name) else { return };
+                gate
+            }
+        };
+        gate.lock().breaker.apply_remote_change(now, &rule, remote_change);
+    }
+
+    /// Closes the circuit breaker of `name` if the agent has moved to another node, because
+    /// failures on the old node prove nothing about the new one.
+    ///
+    /// Returns the state change if this node had opened the circuit breaker.
+    pub(crate) fn on_route(
+        &self,
+        name: &Name,
+        old_node: Option<NodeId>,
+        new_node: Option<NodeId>,
+    ) -> Option<BreakerChange> {
+        let gate = self.0.gates.get(name)?;
+        let mut gate = gate.lock();
+        gate.node = old_node.or(gate.node);
+        if new_node.is_none() || new_node == gate.node {
+            return None;
+        }
+        let state = gate.breaker.phase(self.now());
+        gate.breaker.close();
+        let (BreakerState::Open(open_period) | BreakerState::HalfOpen(open_period)) = state else {
+            return None;
+        };
+        (open_period.by == self.0.gates.me).then_some(BreakerChange::Closed)
+    }
+
+    /// Closes the circuit breaker of `name`, or all of them. Returns the names whose breaker was
+    /// not closed.
+    pub(crate) fn reset(&self, name: Option<&Name>) -> Vec<Name> {
+        let now = self.now();
+        let gates = match name {
+            Some(name) => {
+                self.0.gates.get(name).map(|gate| (name.clone(), gate)).into_iter().collect()
+            }
+            None => self.0.gates.all(),
+        };
+        let close = |(name, gate): (Name, SharedGate)| {
+            let breaker = &mut gate.lock().breaker;
+            let was_open = breaker.phase(now) != BreakerState::Closed;
+            breaker.close();
+            was_open.then_some(name)
+        };
+        gates.into_iter().filter_map(close).collect()
+    }
+
+    /// Returns the current state of all guards.
+    pub(crate) fn view(&self) -> GuardView {
+        let now = self.now();
+        let rules = self.0.rules.load_full();
+        let gates = self.0.gates.all().into_iter().filter_map(|(name, gate)| {
+            let gate = gate.lock();
+            let is_idle = gate.breaker.is_idle(now) && gate.bulkhead.counts() == (0, 0);
+            (!is_idle || gate.rejected_by_breaker > 0 || gate.rejected_by_bulkhead > 0)
+                .then(|| gate.view(name, now))
+        });
+        GuardView {
+            concurrency: rules.bulkhead.concurrency,
+            queue: rules.bulkhead.queue,
+            gates: gates.take(Self::MAX_LISTED).collect(),
+            rates: self.rates(now, &rules.rates),
+        }
+    }
+
+    pub(super) fn now(&self) -> Instant {
+        self.0.clock.at(tokio::time::Instant::now())
+    }
+
+    pub(super) fn parties(&self) -> u32 {
+        self.0.parties.load(Ordering::Relaxed)
+    }
+
+    pub(super) fn limiter(&self) -> MutexGuard<'_, Limiter> {
+        self.0.limiter.lock()
+    }
+}
+
+impl Gate {
+    fn view(&self, name: Name, now: Instant) -> GateView {
+        let (succeeded, failed) = self.breaker.counts(now);
+        let (running, queued) = self.bulkhead.counts();
+        let breaker = match self.breaker.phase(now) {
+            BreakerState::Closed => BreakerPhase::Closed,
+            BreakerState::Open(OpenPeriod { by, since, until }) => BreakerPhase::Open {
+                by,
+                elapsed_ms: millis(now.since(since)),
+                retry_ms: millis(until.since(now)),
+            },
+            BreakerState::HalfOpen(OpenPeriod { by, since, .. }) => {
+                BreakerPhase::HalfOpen { by, elapsed_ms: millis(now.since(since)) }
+            }
+        };
+        let Self { rejected_by_breaker, rejected_by_bulkhead, .. } = *self;
+        GateView {
+            name,
+            breaker,
+            succeeded,
+            failed,
+            running,
+            queued,
+            rejected_by_breaker,
+            rejected_by_bulkhead,
+        }
+    }
+}
+
+fn breaker_error(name: &Name, open_period: OpenPeriod, now: Instant) -> GuardError {
+    GuardError::Breaker {
+        name: name.clone(),
+        by: open_period.by,
+        elapsed_ms: millis(now.since(open_period.since)),
+        retry_ms: millis(open_period.until.since(now)),
+    }
+}
+
+fn bulkhead_error(
+    name: &Name,
+    full: BulkheadFull,
+    rule: &BulkheadRule,
+    waited: Duration,
+) -> GuardError {
+    GuardError::Bulkhead {
+        name: name.clone(),
+        running: full.running,
+        queued: full.queued,
+        concurrency: rule.concurrency,
+        queue: rule.queue,
+        waited_ms: millis(waited),
+    }
+}
+
+/// Returns `span` in milliseconds, rounded up.
+pub(super) fn millis(span: Duration) -> u64 {
+    u64::try_from(span.as_micros().div_ceil(1_000)).unwrap_or(u64::MAX)
+}
+
+impl fmt::Debug for GuardInner {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("Guard").field("rules", &self.rules.load()).finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,33 @@
+//! Reset of rate limits.
+
+use covey_cluster_logic::{call_limits::RateReset, cluster_state::ApplyResponse};
+use covey_node_logic::Command;
+use covey_raft::{PROPOSE_TIMEOUT, ProposeError};
+use covey_types::event::EventKind;
+use tokio::time::timeout;
+
+use super::NodeHandle;
+
+impl NodeHandle {
+    /// Resets a rate limit on every node, whether nodes count separately or together. This node has
+    /// applied the reset on return; other nodes reset when they apply the log entry.
+    ///
+    /// If the future is dropped, the reset may still happen.
+    ///
+    /// # Errors
+    ///
+    /// See [`ProposeError`].
+    pub async fn reset_rate(&self, reset: RateReset) -> Result<(), ProposeError> {
+        let RateReset { operation, actor } = reset.clone();
+        let group = self.primitives().wait_for_group().await?;
+        let response = group.propose(reset, None, PROPOSE_TIMEOUT).await?;
+        let ApplyResponse::RateReset(number) = response else { return Err(ProposeError::Unknown) };
+        let local_reset = self.parts.rpc.guard().wait_for_reset(number);
+        // The reset is committed and will be applied here, even after the timeout.
+        drop(timeout(PROPOSE_TIMEOUT, local_reset).await);
+        let events = vec![EventKind::RateReset { operation, actor }];
+        // The reset stands even if its event cannot be recorded.
+        drop(self.command(self.id, Command::NoteSettings { events }).await);
+        Ok(())
+    }
+}

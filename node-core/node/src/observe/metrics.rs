@@ -1,0 +1,41 @@
+//! Metrics of this node and its agents: collection, storage and queries.
+//!
+//! A task collects metrics every second. The last fifteen minutes stay in memory
+//! (`covey_node_logic::metrics::Recorder`), and the last month in files. Metrics of
+//! other nodes are queried over the fabric; two members keep a copy for the time a node is off.
+//!
+//! # Invariants
+//!
+//! - **A3 Absent is absent.** Metrics that the system does not provide, or that were not collected
+//!   in time, are omitted.
+//! - **B1 Bounded.** The files are limited by [`MAX_LEN`], and a response to one frame.
+//!
+//! # Out of scope
+//!
+//! Alert rules: `covey_node_logic::metrics`. System metrics: `host`.
+
+mod clocks;
+mod copies;
+mod disks;
+mod gather;
+mod history;
+mod machine;
+mod programs;
+pub(crate) mod prometheus;
+mod query;
+mod reported;
+mod store;
+#[cfg(test)]
+mod tests;
+mod traffic;
+
+pub(crate) use copies::may_keep_copies;
+pub use history::MAX_LEN;
+pub(crate) use history::{MirrorQuery, RETAINED_DAYS, resolution_s};
+pub(crate) use machine::{Monitor, start};
+pub(crate) use query::replica_number;
+pub use query::{
+    MetricQuery, MetricResponse, MetricValue, MetricsWindow, SeriesQuery, SeriesSources,
+};
+pub(crate) use reported::TooManyMetrics;
+pub(crate) use store::MetricStore;

@@ -1,0 +1,179 @@
+//! Copies of the histories of other members, which are read while those members are off.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs,
+    path::PathBuf,
+    time::Duration,
+};
+
+use covey_node_logic::{
+    Node,
+    metrics::Recorder,
+    node::{NodeState, NodeView},
+};
+use covey_os::volume;
+use covey_types::{NodeId, certificate::Role};
+use futures::future::join_all;
+use tokio::task::spawn_blocking;
+
+use super::history::MetricHistory;
+use crate::{
+    base::{Base, ticks::Ticks},
+    rpc::NodeRpc,
+};
+
+/// Interval between two updates of a copy: one for each slice.
+const INTERVAL: Duration = Duration::from_secs(Recorder::SLICE_SECONDS);
+/// Copies of each history, so that one is left while two computers are off.
+const KEEPERS: usize = 2;
+/// Exchanges with a member per interval: 8 MiB, a month of a quiet computer.
+const MAX_EXCHANGES: usize = 32;
+/// Intervals after which a replaced keeper deletes its copy: a day, so that the stand-in for a
+/// computer that is off every night keeps its files.
+const SURPLUS_INTERVALS: u32 = 8_640;
+/// Free bytes below which copies pause, well before the node's own stores run out of space.
+const MIN_FREE_BYTES: u64 = 16 * volume::MIN_FREE_BYTES;
+
+/// Folder with one history for each copied member.
+#[derive(Clone, Debug)]
+pub(super) struct HistoryCopies(pub(super) PathBuf);
+
+/// Member that is up, and may keep copies.
+#[derive(Clone, Copy, Debug)]
+struct KeeperCandidate {
+    id: NodeId,
+    is_portable: bool,
+}
+
+impl HistoryCopies {
+    /// Returns the copy of a member's history, which may be empty.
+    pub(super) fn of(&self, node: NodeId) -> MetricHistory {
+        MetricHistory::new(self.0.join(node.to_string()))
+    }
+
+    /// Deletes all copies but those of `nodes`.
+    fn retain(&self, nodes: &[NodeId]) {
+        let kept: BTreeSet<PathBuf> =
+            nodes.iter().map(|node| self.0.join(node.to_string())).collect();
+        let paths = fs::read_dir(&self.0).into_iter().flatten().flatten().map(|entry| entry.path());
+        for path in paths.filter(|path| !kept.contains(path)) {
+            if let Err(error) = fs::remove_dir_all(path) {
+                tracing::debug!(%error, "cannot delete a copy of metrics");
+            }
+        }
+    }
+}
+
+/// Updates the copies that this node keeps, and deletes the others, until the node stops.
+pub(super) async fn keep(base: Base, rpc: NodeRpc, copies: HistoryCopies) {
+    let mut ticks = Ticks::new(INTERVAL, &base.inputs);
+    let mut complete = BTreeSet::new();
+    // Intervals in which a member was up and had other keepers.
+    let mut surplus = BTreeMap::<NodeId, u32>::new();
+
+    while ticks.next().await {
+        let Ok(members) = base.requests.read(Node::nodes).await else { return };
+        let candidates: Vec<_> = members.iter().filter_map(candidate).collect();
+        let mut owners = Vec::new();
+        for member in members.iter().filter(|member| member.state == NodeState::Alive) {
+            if keepers_of(member.id, &candidates).contains(&base.id) {
+                surplus.remove(&member.id);
+                owners.push(member.id);
+            } else {
+                *surplus.entry(member.id).or_default() += 1;
+            }
+        }
+
+        let mut kept: Vec<NodeId> = members.iter().map(|member| member.id).collect();
+        kept.retain(|id| surplus.get(id).is_none_or(|count| *count < SURPLUS_INTERVALS));
+        let folder = copies.clone();
+        let has_room = spawn_blocking(move || {
+            folder.retain(&kept);
+            folder
+                .0
+                .ancestors()
+                .find_map(volume::room)
+                .is_none_or(|(free, _)| free >= MIN_FREE_BYTES)
+        });
+        if !has_room.await.unwrap_or(false) {
+            continue;
+        }
+
+        let updates =
+            owners.into_iter().map(|id| update(&rpc, id, copies.of(id), complete.contains(&id)));
+        complete = join_all(updates).await.into_iter().flatten().collect();
+    }
+}
+
+/// Updates the copy of the history of `owner`, and returns `owner` if the copy is then complete.
+async fn update(
+    rpc: &NodeRpc,
+    owner: NodeId,
+    copy: MetricHistory,
+    mut is_complete: bool,
+) -> Option<NodeId> {
+    for _ in 0..MAX_EXCHANGES {
+        let reader = copy.clone();
+        let query = spawn_blocking(move || reader.mirror_query(is_complete)).await.ok()?.ok()?;
+        let update = rpc.query(owner, &query).await?;
+        is_complete = update.is_complete;
+
+        let writer = copy.clone();
+        let result = spawn_blocking(move || writer.apply(&update)).await.ok()?;
+        result.inspect_err(|error| tracing::debug!(%owner, %error, "cannot copy metrics")).ok()?;
+        if is_complete {
+            return Some(owner);
+        }
+    }
+    None
+}
+
+/// Returns `true` if a member is up, and trusted to answer for others.
+pub(crate) fn may_keep_copies(member: &NodeView) -> bool {
+    member.this || member.state == NodeState::Alive && member.role >= Role::Worker
+}
+
+fn candidate(member: &NodeView) -> Option<KeeperCandidate> {
+    may_keep_copies(member)
+        .then_some(KeeperCandidate { id: member.id, is_portable: member.portable })
+}
+
+/// Returns the members that follow `owner` in the ring of ids, stationary ones first.
+fn keepers_of(owner: NodeId, candidates: &[KeeperCandidate]) -> Vec<NodeId> {
+    let mut others: Vec<_> = candidates.iter().filter(|other| other.id != owner).collect();
+    others.sort_by_key(|other| (other.is_portable, other.id < owner, other.id));
+    others.into_iter().take(KEEPERS).map(|keeper| keeper.id).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use covey_node_logic::metrics::MetricRecord;
+
+    use super::*;
+
+    #[test]
+    fn two_other_members_keep_a_history_and_laptops_come_last() {
+        let id = |number| NodeId([number; 32]);
+        let all =
+            [1, 2, 3, 4].map(|number| KeeperCandidate { id: id(number), is_portable: number == 1 });
+
+        assert_eq!(keepers_of(id(3), &all), [id(4), id(2)]);
+        assert_eq!(keepers_of(id(2), &all[..2]), [id(1)]);
+        assert_eq!(keepers_of(id(1), &all[..1]), []);
+    }
+
+    #[test]
+    fn copy_of_a_former_member_is_deleted() {
+        let folder = tempfile::tempdir().unwrap();
+        let copies = HistoryCopies(folder.path().to_owned());
+        let nodes = [NodeId([1; 32]), NodeId([2; 32])];
+        for node in nodes {
+            copies.of(node).append(&MetricRecord::new(600)).unwrap();
+        }
+
+        copies.retain(&nodes[..1]);
+
+        assert_eq!(nodes.map(|node| copies.of(node).end()), [Some(610), None]);
+    }
+}

@@ -1,0 +1,238 @@
+//! Metrics of the last month on disk, in three tiers: slices, minutes and quarters of an hour.
+//!
+//! Each file covers a period, and only grows. Before a file is deleted, its records are merged into
+//! the next tier. [`frames`] describes the format. Files are not synced: a power failure may lose
+//! the last seconds, and leave a torn record, which the next append cuts off.
+
+mod frames;
+mod mirror;
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fs, io,
+    ops::Range,
+    path::PathBuf,
+};
+
+use covey_node_logic::metrics::{MetricRecord, Recorder};
+use serde::{Deserialize, Serialize};
+
+pub(crate) use self::mirror::MirrorQuery;
+
+/// Maximum size of the files of minutes in bytes. The other two tiers together may take as much.
+///
+/// Minutes and quarters have about 3,000 records each, and a busy agent takes 400 bytes of a record:
+/// 50 MB for a node with 20 such agents.
+pub const MAX_LEN: u64 = 256 << 20;
+/// Number of days that can be queried.
+pub(crate) const RETAINED_DAYS: u32 = 31;
+
+/// Resolution of stored records.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+enum HistoryTier {
+    Slices,
+    Minutes,
+    Quarters,
+}
+
+/// Properties of a tier.
+struct TierLayout {
+    extension: &'static str,
+    record_s: u64,
+    period_s: u64,
+    /// Number of files kept besides the current one.
+    retained: u64,
+    /// Tier that receives the expired records.
+    next: Option<HistoryTier>,
+}
+
+/// Identifies a file of a history.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct HistoryFile {
+    tier: HistoryTier,
+    /// Number of the period since the Unix epoch.
+    period: u64,
+}
+
+/// History in a folder. One thread may write while others read.
+#[derive(Clone, Debug)]
+pub(super) struct MetricHistory {
+    folder: PathBuf,
+    max_len: u64,
+}
+
+/// Returns the length in seconds of the records that are `age_s` seconds old.
+pub(crate) fn resolution_s(age_s: u64) -> u64 {
+    let tiers = HistoryTier::ALL.map(HistoryTier::layout);
+    let tier = tiers.into_iter().find(|tier| age_s <= tier.retained * tier.period_s);
+    tier.unwrap_or(HistoryTier::Quarters.layout()).record_s
+}
+
+impl HistoryTier {
+    const ALL: [Self; 3] = [Self::Slices, Self::Minutes, Self::Quarters];
+
+    fn layout(self) -> TierLayout {
+        match self {
+            Self::Slices => TierLayout {
+                extension: "recent",
+                record_s: Recorder::SLICE_SECONDS,
+                period_s: 600,
+                retained: 2,
+                next: Some(Self::Minutes),
+            },
+            Self::Minutes => TierLayout {
+                extension: "hour",
+                record_s: 60,
+                period_s: 3_600,
+                retained: 48,
+                next: Some(Self::Quarters),
+            },
+            Self::Quarters => TierLayout {
+                extension: "day",
+                record_s: 900,
+                period_s: 86_400,
+                retained: RETAINED_DAYS.into(),
+                next: None,
+            },
+        }
+    }
+}
+
+impl MetricHistory {
+    /// Returns the history in `folder`, which is created with the first record.
+    pub(super) fn new(folder: PathBuf) -> Self {
+        Self { folder, max_len: MAX_LEN }
+    }
+
+    /// Replaces the limit [`MAX_LEN`].
+    #[cfg(test)]
+    pub(super) fn with_max_len(self, max_len: u64) -> Self {
+        Self { max_len, ..self }
+    }
+
+    /// Appends a slice, and compacts or deletes files beyond the age and size limits.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors; the slice is not stored.
+    pub(super) fn append(&self, slice: &MetricRecord) -> io::Result<()> {
+        self.append_to(HistoryTier::Slices, None, &[slice])
+    }
+
+    /// Visits the records that start in a span of seconds, in any order.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors.
+    pub(super) fn visit(
+        &self,
+        span: &Range<u64>,
+        mut visit: impl FnMut(MetricRecord),
+    ) -> io::Result<()> {
+        // During a compaction, and after a crash in one, records are in two tiers.
+        let mut visited = BTreeSet::new();
+        for tier in HistoryTier::ALL {
+            let period_s = tier.layout().period_s;
+            let periods = span.start / period_s..span.end.div_ceil(period_s);
+            for file in self.files(tier)?.into_iter().filter(|file| periods.contains(&file.period))
+            {
+                let bytes = frames::read(&self.path(file))?;
+                frames::records(&bytes, &visited)
+                    .filter(|record| span.contains(&record.at))
+                    .for_each(&mut visit);
+                visited.extend(frames::file_id(&bytes));
+            }
+        }
+        Ok(())
+    }
+
+    /// Returns the end of the newest slice, in seconds since the Unix epoch; `None` without one.
+    pub(super) fn end(&self) -> Option<u64> {
+        self.files(HistoryTier::Slices).ok()?.into_iter().rev().find_map(|file| {
+            let bytes = frames::read(&self.path(file)).ok()?;
+            let last = frames::records(&bytes, &BTreeSet::new()).map(|record| record.at).max()?;
+            last.checked_add(1)?.checked_next_multiple_of(Recorder::SLICE_SECONDS)
+        })
+    }
+
+    /// Appends records of one period, which were merged from the file `origin`, if any.
+    fn append_to(
+        &self,
+        tier: HistoryTier,
+        origin: Option<u64>,
+        records: &[&MetricRecord],
+    ) -> io::Result<()> {
+        let Some(first) = records.first() else { return Ok(()) };
+        let file = HistoryFile { tier, period: first.at / tier.layout().period_s };
+
+        let path = self.path(file);
+        if !path.exists() {
+            fs::create_dir_all(&self.folder)?;
+            self.make_room_for(file)?;
+        }
+        frames::append(&path, origin, records)
+    }
+
+    /// Compacts and deletes the files beyond the limits of a tier.
+    fn make_room_for(&self, new: HistoryFile) -> io::Result<()> {
+        let layout = new.tier.layout();
+        let max_len =
+            if new.tier == HistoryTier::Minutes { self.max_len } else { self.max_len / 2 };
+        let mut files = self.files(new.tier)?;
+
+        // Files are deleted by their count and not by their age, so that a wrong clock deletes at
+        // most one period.
+        while files.len() as u64 > layout.retained || self.len_of(&files) > max_len {
+            // A clock that was ahead left files of future periods. They go first, but only after
+            // the corrected clock has also written the previous period.
+            let has_previous = files.iter().any(|file| file.period + 1 == new.period);
+            let future =
+                files.iter().rposition(|file| has_previous && file.period > new.period + 1);
+            let expired = files.remove(future.unwrap_or(0));
+
+            // The file is deleted in any case, since a full disk needs the space.
+            if let Some(Err(error)) = layout.next.map(|next| self.compact(expired, next)) {
+                tracing::warn!(%error, "cannot compact metrics");
+            }
+            fs::remove_file(self.path(expired))?;
+        }
+        Ok(())
+    }
+
+    /// Merges the records of a file into the tier `next`.
+    fn compact(&self, file: HistoryFile, next: HistoryTier) -> io::Result<()> {
+        let bytes = frames::read(&self.path(file))?;
+
+        let mut merged = BTreeMap::new();
+        for record in frames::records(&bytes, &BTreeSet::new()) {
+            let start = record.at - record.at % next.layout().record_s;
+            merged.entry(start).or_insert_with(|| MetricRecord::new(start)).add(&record);
+        }
+        self.append_to(next, frames::file_id(&bytes), &Vec::from_iter(merged.values()))
+    }
+
+    /// Returns the files of a tier, oldest first.
+    fn files(&self, tier: HistoryTier) -> io::Result<Vec<HistoryFile>> {
+        let entries = match fs::read_dir(&self.folder) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Vec::new()),
+            entries => entries?,
+        };
+        let parse = |entry: fs::DirEntry| {
+            let name = entry.file_name();
+            let period = name.to_str()?.strip_suffix(tier.layout().extension)?.strip_suffix('.')?;
+            Some(HistoryFile { tier, period: period.parse().ok()? })
+        };
+
+        let mut files: Vec<HistoryFile> = entries.flatten().filter_map(parse).collect();
+        files.sort_unstable();
+        Ok(files)
+    }
+
+    fn len_of(&self, files: &[HistoryFile]) -> u64 {
+        files.iter().filter_map(|file| Some(self.path(*file).metadata().ok()?.len())).sum()
+    }
+
+    fn path(&self, file: HistoryFile) -> PathBuf {
+        self.folder.join(format!("{}.{}", file.period, file.tier.layout().extension))
+    }
+}

@@ -1,0 +1,94 @@
+//! Format of a file of the history.
+//!
+//! A file begins with a magic number that includes the format version. Each frame has a length, a
+//! body and a checksum, and an invalid frame ends the file. The body is a record, preceded by the
+//! id of the file from which the record was merged.
+
+use std::{
+    collections::BTreeSet,
+    fs,
+    io::{self, Seek as _, SeekFrom, Write as _},
+    iter,
+    path::Path,
+};
+
+use covey_node_logic::metrics::MetricRecord;
+use covey_types::wire;
+
+const MAGIC: &[u8; 8] = b"covey-m4";
+/// Bytes of the length and the checksum of a frame.
+const OVERHEAD: usize = size_of::<u32>() + size_of::<u64>();
+
+/// Reads a file. A missing file is empty, since it may expire at any time.
+pub(super) fn read(path: &Path) -> io::Result<Vec<u8>> {
+    match fs::read(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Vec::new()),
+        bytes => bytes,
+    }
+}
+
+/// Appends records after the last intact frame. A file of another format version is replaced.
+pub(super) fn append(
+    path: &Path,
+    origin: Option<u64>,
+    records: &[&MetricRecord],
+) -> io::Result<()> {
+    let frames_len: usize = bodies(&read(path)?).map(|body| body.len() + OVERHEAD).sum();
+    let offset = if frames_len == 0 { 0 } else { MAGIC.len() + frames_len };
+
+    let mut bytes = if offset == 0 { MAGIC.to_vec() } else { Vec::new() };
+    for record in records {
+        let body = wire::to_bytes(&(origin, record)).map_err(io::Error::other)?;
+        bytes.extend(u32::try_from(body.len()).map_err(io::Error::other)?.to_le_bytes());
+        bytes.extend(&body);
+        bytes.extend(checksum(&body).to_le_bytes());
+    }
+    write_from(path, offset as u64, &bytes)
+}
+
+/// Replaces the contents of a file from `offset` on.
+pub(super) fn write_from(path: &Path, offset: u64, bytes: &[u8]) -> io::Result<()> {
+    let mut file = fs::OpenOptions::new().write(true).create(true).truncate(false).open(path)?;
+    if file.metadata()?.len() > offset {
+        file.set_len(offset)?;
+    }
+    file.seek(SeekFrom::End(0))?;
+    file.write_all(bytes)
+}
+
+/// Returns the id of a file, which appends do not change; `None` for a file without records.
+pub(super) fn file_id(bytes: &[u8]) -> Option<u64> {
+    bodies(bytes).next().map(checksum)
+}
+
+/// Iterates over the records of a file, except those merged from the files `skipped_origins`.
+pub(super) fn records(
+    bytes: &[u8],
+    skipped_origins: &BTreeSet<u64>,
+) -> impl Iterator<Item = MetricRecord> {
+    // A compaction that a crash interrupted is repeated, and writes its records again.
+    let mut seen = BTreeSet::new();
+    bodies(bytes).filter_map(move |body| {
+        // An intact record of a later version may not decode, and must not hide the next records.
+        let (origin, record): (Option<u64>, MetricRecord) = wire::from_bytes(body).ok()?;
+        let is_new =
+            |origin| !skipped_origins.contains(&origin) && seen.insert((origin, record.at));
+        origin.is_none_or(is_new).then_some(record)
+    })
+}
+
+fn bodies(bytes: &[u8]) -> impl Iterator<Item = &[u8]> {
+    let mut rest = bytes.strip_prefix(MAGIC).unwrap_or_default();
+    iter::from_fn(move || {
+        let (len, tail) = rest.split_first_chunk()?;
+        let (body, tail) =
+            tail.split_at_checked(usize::try_from(u32::from_le_bytes(*len)).ok()?)?;
+        let (stored_checksum, tail) = tail.split_first_chunk()?;
+        rest = tail;
+        (checksum(body) == u64::from_le_bytes(*stored_checksum)).then_some(body)
+    })
+}
+
+fn checksum(body: &[u8]) -> u64 {
+    u64::from_le_bytes(blake3::hash(body).as_bytes().first_chunk().copied().unwrap_or_default())
+}

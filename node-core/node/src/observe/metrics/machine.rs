@@ -1,0 +1,356 @@
+//! Collection task, and the present values of metrics.
+
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    future::ready,
+    io,
+    path::PathBuf,
+    sync::{
+        Arc,
+        atomic::{AtomicI64, Ordering},
+    },
+    time::Duration,
+};
+
+use covey_cluster_logic::settings::Values;
+use covey_node_logic::{
+    metrics::{AlertEvaluator, Histogram, Metric, MetricSource, Point, Recorder},
+    records::Breach,
+};
+use covey_os::{clock, task::propagate_panic};
+use covey_runner::Sampler;
+use covey_types::{
+    Epoch, Instant, Name, NodeId, Now, ShortName, Wall,
+    alert::Subject,
+    node_summary::{MachineLoad, SensorReadings},
+};
+use parking_lot::Mutex;
+use tokio::{sync::watch, task::spawn_blocking};
+
+use super::{
+    MetricQuery, MetricResponse, MetricStore, MetricValue, MirrorQuery,
+    clocks::{self, ClockQuery},
+    copies,
+    disks::UsedDisks,
+    gather::{CollectedMetrics, MetricsCollector},
+    programs::ProgramMeter,
+    prometheus,
+    reported::{ReportedMetrics, TooManyMetrics},
+    traffic::{add_traffic, prometheus_counters},
+};
+use crate::{
+    base::{
+        Base,
+        ticks::{Ticks, next_second},
+    },
+    observe::traffic::TrafficTable,
+    rpc::NodeRpc,
+    settings::NodeSettings,
+};
+
+/// Metrics of this node; cheap to clone.
+#[derive(Clone, Debug)]
+pub(crate) struct Monitor(Arc<MonitorInner>);
+
+#[derive(Debug)]
+struct MonitorInner {
+    me: NodeId,
+    store: MetricStore,
+    traffic: TrafficTable,
+    disks: UsedDisks,
+    programs: Mutex<ProgramMeter>,
+    /// Median offset of the other clocks in milliseconds, or [`UNKNOWN`].
+    clock_offset: AtomicI64,
+    /// Median time of the other clocks at the last comparison, and the instant of that comparison.
+    last_comparison: Mutex<Option<(Wall, std::time::Instant)>>,
+    metrics: Mutex<MetricsState>,
+    /// Zero of the monotonic clock by which alert rules are evaluated.
+    started: std::time::Instant,
+}
+
+#[derive(Debug)]
+struct MetricsState {
+    reported: ReportedMetrics,
+    evaluator: AlertEvaluator,
+    load: Option<(MachineLoad, SensorReadings)>,
+    breaches: Vec<Breach>,
+    /// Response times since the start of the node.
+    latency: BTreeMap<Name, Histogram>,
+    /// Latest agent counters, for Prometheus.
+    agent_counters: Vec<covey_runner::AgentMeasure>,
+}
+
+/// Value of `clock_offset` while no offset is known.
+const UNKNOWN: i64 = i64::MIN;
+/// Time of a sample within its second, as far as possible from the neighbouring seconds.
+const SAMPLE_OFFSET_MS: u64 = 500;
+/// Interval between two comparisons of clocks.
+const CLOCK_INTERVAL: Duration = Duration::from_secs(10);
+
+impl Monitor {
+    /// Creates a monitor that keeps its history in `folder`.
+    fn new(me: NodeId, cpus: u16, folder: PathBuf) -> Self {
+        let state = MetricsState {
+            reported: ReportedMetrics::default(),
+            evaluator: AlertEvaluator::new(me),
+            load: None,
+            breaches: Vec::new(),
+            latency: BTreeMap::new(),
+            agent_counters: Vec::new(),
+        };
+        Self(Arc::new(MonitorInner {
+            me,
+            store: MetricStore::new(me, cpus, folder),
+            disks: UsedDisks::default(),
+            programs: Mutex::default(),
+            traffic: TrafficTable::new(me),
+            clock_offset: AtomicI64::new(UNKNOWN),
+            last_comparison: Mutex::default(),
+            metrics: Mutex::new(state),
+            started: std::time::Instant::now(),
+        }))
+    }
+
+    /// Returns the latest load, without the message rate, and the sensor readings; `None` before
+    /// the first collection.
+    pub(crate) fn load(&self) -> Option<(MachineLoad, SensorReadings)> {
+        self.0.metrics.lock().load.clone()
+    }
+
+    /// Returns the recent traffic of all services.
+    pub(crate) fn traffic(&self) -> &TrafficTable {
+        &self.0.traffic
+    }
+
+    /// Returns the current threshold breaches.
+    pub(crate) fn breaches(&self) -> Vec<Breach> {
+        self.0.metrics.lock().breaches.clone()
+    }
+
+    /// Records the value of a metric that an agent reports itself. Of several values within one
+    /// second, the newest counts.
+    pub(crate) fn report(
+        &self,
+        agent: &Name,
+        epoch: Epoch,
+        name: ShortName,
+        value: f32,
+    ) -> Result<(), TooManyMetrics> {
+        self.0.metrics.lock().reported.report(agent, epoch, name, value, std::time::Instant::now())
+    }
+
+    /// Returns the metrics of this node in the text format of Prometheus.
+    pub(crate) fn prometheus(&self) -> String {
+        let latest = latest(self.0.me, &self.0.store.recorder());
+        let state = self.0.metrics.lock();
+        prometheus::text(self.0.me, &latest, &state.agent_counters, &state.latency)
+            + &prometheus_counters(&self.0.traffic.totals())
+    }
+
+    /// Writes the last seconds to the history. Blocks.
+    pub(crate) fn close(&self) {
+        self.0.store.close();
+    }
+
+    /// Answers a query. Blocks to read files.
+    fn answer(&self, query: MetricQuery) -> io::Result<MetricResponse> {
+        let MonitorInner { me, store, .. } = &*self.0;
+        Ok(match query {
+            MetricQuery::Latest => MetricResponse::Latest(latest(*me, &store.recorder())),
+            MetricQuery::Averages(seconds) => {
+                MetricResponse::Averages(averages(*me, &store.recorder(), seconds))
+            }
+            MetricQuery::Series(query) => store.read(&query)?,
+            MetricQuery::CopyEnd(node) => MetricResponse::CopyEnd(store.copies.of(node).end()),
+        })
+    }
+
+    /// Stores and evaluates the metrics of one second.
+    fn store(&self, collected: CollectedMetrics, now: Now, values: &Values) {
+        let CollectedMetrics {
+            elapsed_s,
+            load,
+            sensors,
+            mut samples,
+            jobs,
+            other_percent,
+            mut vitals,
+            agents,
+        } = collected;
+        let mut state = self.0.metrics.lock();
+        let at = std::time::Instant::now();
+        state.reported.remove_expired(at);
+        // The samples of agents come first, in the order of their counters.
+        for (sample, agent) in samples.iter_mut().zip(&agents) {
+            sample.values.extend(state.reported.values(&agent.name, agent.epoch, at));
+        }
+        drop(state);
+
+        let second = now.wall.0 / 1_000;
+        samples.extend(jobs.into_iter().chain(self.0.disks.samples()));
+        self.0.store.record_elapsed(second, elapsed_s, samples);
+        for program in self.0.programs.lock().measure(second, other_percent) {
+            let source = MetricSource::Program(program.name);
+            self.0.store.recorder().record_mean(
+                source,
+                Metric::AgentCpu,
+                program.percent,
+                program.seconds,
+            );
+        }
+        vitals.readings.extend(self.0.store.recorder().readings(self.0.me, &values.alert_rules));
+
+        let mut state = self.0.metrics.lock();
+        state.load = Some((load, sensors));
+        state.breaches = state.evaluator.judge(now, &vitals, values);
+        for agent in &agents {
+            if let Some(latency) = &agent.latency {
+                state.latency.entry(agent.name.clone()).or_default().merge(latency);
+            }
+        }
+        let running_agents: BTreeSet<&Name> = agents.iter().map(|agent| &agent.name).collect();
+        state.latency.retain(|name, _| running_agents.contains(name));
+        state.agent_counters = agents;
+    }
+
+    /// Returns the median offset of the other clocks in milliseconds, if known.
+    pub(crate) fn clock_offset(&self) -> Option<i64> {
+        Some(self.0.clock_offset.load(Ordering::Relaxed)).filter(|offset| *offset != UNKNOWN)
+    }
+
+    /// Returns the median time of the other clocks, if known. Unlike the offset, this time stays
+    /// correct if the local clock is changed.
+    pub(crate) fn time_of_others(&self) -> Option<Wall> {
+        self.0.last_comparison.lock().map(|(wall, at)| wall + at.elapsed())
+    }
+}
+
+/// Starts the collection of metrics in the data folder `data_dir`, the comparison of clocks and the
+/// notifications, and answers the queries of members.
+pub(crate) fn start(
+    base: &Base,
+    rpc: &NodeRpc,
+    settings: &NodeSettings,
+    data_dir: PathBuf,
+    sampler: Sampler,
+    cpus: u16,
+) -> Monitor {
+    let monitor = Monitor::new(base.id, cpus, data_dir.join("measures"));
+    let query_monitor = monitor.clone();
+    rpc.register(move |_, query: MetricQuery| {
+        let monitor = query_monitor.clone();
+        async move { spawn_blocking(move || monitor.answer(query)).await.ok()?.ok() }
+    });
+    let history = monitor.0.store.history.clone();
+    rpc.register(move |_, query: MirrorQuery| {
+        let history = history.clone();
+        async move { spawn_blocking(move || history.mirror_update(&query)).await.ok()?.ok() }
+    });
+    monitor.traffic().accept_reports(rpc);
+    rpc.register(|_, ClockQuery| ready(Some(clock::wall())));
+
+    let state = (rpc.clone(), monitor.0.store.copies.clone());
+    base.supervise_with("metric copies", state, |base, (rpc, folder)| {
+        copies::keep(base, rpc, folder)
+    });
+    let state = (monitor.0.disks.clone(), data_dir.clone());
+    base.supervise_with("disk space", state, |base, (disks, data_dir)| disks.watch(base, data_dir));
+
+    let collector = MetricsCollector::new(sampler, data_dir, base.host.clone());
+    let collector = Arc::new(Mutex::new(collector));
+    let collector_monitor = monitor.clone();
+    let values = settings.changes();
+    base.supervise("metrics", move |_| {
+        collect(collector_monitor.clone(), Arc::clone(&collector), values.clone())
+    });
+    let clock_monitor = monitor.clone();
+    let rpc = rpc.clone();
+    base.supervise("clock comparison", move |base| {
+        compare_clocks(base, clock_monitor.clone(), rpc.clone())
+    });
+    monitor
+}
+
+/// Collects metrics every second until the task is aborted.
+async fn collect(
+    monitor: Monitor,
+    collector: Arc<Mutex<MetricsCollector>>,
+    values: watch::Receiver<Arc<Values>>,
+) {
+    loop {
+        let values = Arc::clone(&values.borrow());
+        let monitor = monitor.clone();
+        let collector = Arc::clone(&collector);
+        let measure = move || {
+            let started = std::time::Instant::now();
+            let excluded = &values.monitor_exclude;
+            let mut collected =
+                collector.lock().gather(clock::wall().0 / 1_000, monitor.clock_offset(), excluded);
+            add_traffic(&mut collected, monitor.traffic(), excluded);
+
+            // The time is read last, since the collection itself may stall.
+            let now =
+                Now { at: Instant::default() + monitor.0.started.elapsed(), wall: clock::wall() };
+            let agents = collected.agents.len();
+            monitor.store(collected, now, &values);
+            tracing::trace!(agents, took_us = started.elapsed().as_micros(), "measured");
+        };
+        propagate_panic(spawn_blocking(measure).await);
+        next_second(SAMPLE_OFFSET_MS).await;
+    }
+}
+
+/// Compares this clock with those of other members, until the node stops.
+async fn compare_clocks(base: Base, monitor: Monitor, rpc: NodeRpc) {
+    let mut ticks = Ticks::new(CLOCK_INTERVAL, &base.inputs);
+    let mut rotation = 0_usize;
+    while ticks.next().await {
+        let wall = clock::wall();
+        let at = std::time::Instant::now();
+        let offset = clocks::offset(&rpc, rotation).await;
+        monitor.0.clock_offset.store(offset.unwrap_or(UNKNOWN), Ordering::Relaxed);
+        *monitor.0.last_comparison.lock() =
+            offset.map(|offset| (Wall(wall.0.saturating_add_signed(offset)), at));
+        rotation += 1;
+    }
+}
+
+fn latest(me: NodeId, recorder: &Recorder) -> Vec<(Subject, Vec<(Metric, f32)>)> {
+    let latest_of = |source: &MetricSource| {
+        let subject = source.subject(me)?;
+        let with_value = |metric| Some((metric, recorder.latest(source, metric)?));
+        let values: Vec<_> = recorder.metrics(source).filter_map(with_value).collect();
+        (!values.is_empty()).then_some((subject, values))
+    };
+    recorder.sources().filter_map(latest_of).collect()
+}
+
+/// Returns the average over the last `seconds` of each metric that has a current value, and its
+/// change from the average over the `seconds` before.
+pub(super) fn averages(
+    me: NodeId,
+    recorder: &Recorder,
+    seconds: u32,
+) -> Vec<(Subject, Vec<MetricValue>)> {
+    let Some(span) = recorder.span() else { return Vec::new() };
+    let before = |end: u64| recorder.summarise(end.saturating_sub(seconds.into())..end, |_| true);
+    let recent = before(span.end);
+    let earlier = before(recent.at);
+
+    let average = |source: &MetricSource, metric: Metric| {
+        recorder.latest(source, metric)?;
+        // The restart count is cumulative since the start of the node.
+        let value_of =
+            |point: Point| if metric == Metric::AgentRestarts { point.max } else { point.mean() };
+        let value = value_of(recent.point(source, metric)?);
+        let change = earlier.point(source, metric).map(|earlier| value - value_of(earlier));
+        Some(MetricValue { metric, value, change })
+    };
+    let averages_of = |source: &MetricSource| {
+        let subject = source.subject(me)?;
+        let values: Vec<_> =
+            recorder.metrics(source).filter_map(|metric| average(source, metric)).collect();
+        (!values.is_empty()).then_some((subject, values))
+    };
+    recorder.sources().filter_map(averages_of).collect()
+}

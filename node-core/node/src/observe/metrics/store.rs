@@ -1,0 +1,230 @@
+//! All metrics that a node has: its recorder, its history, and copies of other histories.
+
+use std::{
+    collections::{BTreeMap, BTreeSet, VecDeque},
+    io,
+    path::PathBuf,
+};
+
+use covey_node_logic::metrics::{
+    Histogram, Metric, MetricKind, MetricRecord, MetricSource, Recorder, Sample,
+};
+use covey_types::{NodeId, wire};
+use parking_lot::{MappedMutexGuard, Mutex, MutexGuard};
+
+use super::{
+    MetricResponse, SeriesQuery, SeriesSources, copies::HistoryCopies, history::MetricHistory,
+};
+use crate::rpc::MAX_BODY_LEN;
+
+/// Slices that wait for a disk that refuses writes: fifteen minutes. Older ones are dropped.
+const MAX_UNWRITTEN: usize = 90;
+/// Bytes of records after which a response ends.
+const PAGE_LEN: usize = MAX_BODY_LEN / 2;
+/// Workloads that are selected by their CPU time, and again by their memory.
+const TOP_WORKLOADS: usize = 8;
+
+/// Metrics in memory and on disk. All methods may block.
+#[derive(Debug)]
+pub(crate) struct MetricStore {
+    me: NodeId,
+    recent: Mutex<RecentMetrics>,
+    /// Held while slices are appended to the history.
+    writing: Mutex<()>,
+    pub(super) history: MetricHistory,
+    pub(super) copies: HistoryCopies,
+}
+
+#[derive(Debug)]
+struct RecentMetrics {
+    recorder: Recorder,
+    /// Complete slices that are not on disk yet, oldest first.
+    unwritten: VecDeque<MetricRecord>,
+}
+
+impl MetricStore {
+    /// Opens the store of the node `me`, whose machine has `cpus` logical CPUs.
+    pub(crate) fn new(me: NodeId, cpus: u16, folder: PathBuf) -> Self {
+        let recent = RecentMetrics { recorder: Recorder::new(cpus), unwritten: VecDeque::new() };
+        Self {
+            me,
+            recent: Mutex::new(recent),
+            writing: Mutex::default(),
+            copies: HistoryCopies(folder.join("copies")),
+            history: MetricHistory::new(folder),
+        }
+    }
+
+    pub(super) fn recorder(&self) -> MappedMutexGuard<'_, Recorder> {
+        MutexGuard::map(self.recent.lock(), |recent| &mut recent.recorder)
+    }
+
+    /// Records the samples of a second since the Unix epoch, whose counts took `elapsed_s` seconds.
+    pub(super) fn record_elapsed(&self, second: u64, elapsed_s: u64, samples: Vec<Sample>) {
+        self.write(|recorder| recorder.record(second, elapsed_s, samples));
+    }
+
+    /// Records samples whose counts took one second.
+    #[cfg(test)]
+    pub(crate) fn record(&self, second: u64, samples: Vec<Sample>) {
+        self.record_elapsed(second, 1, samples);
+    }
+
+    /// Writes the open slice, before the node stops.
+    pub(crate) fn close(&self) {
+        self.write(|recorder| Vec::from_iter(recorder.finish()));
+    }
+
+    /// Writes the slices that `complete` takes from the recorder, after those that still wait.
+    fn write(&self, complete: impl FnOnce(&mut Recorder) -> Vec<MetricRecord>) {
+        let _writing = self.writing.lock();
+        let mut recent = self.recent.lock();
+        let slices = complete(&mut recent.recorder);
+        if slices.is_empty() {
+            return;
+        }
+
+        let was_failing = !recent.unwritten.is_empty();
+        recent.unwritten.extend(slices);
+        let excess = recent.unwritten.len().saturating_sub(MAX_UNWRITTEN);
+        recent.unwritten.drain(..excess);
+
+        while let Some(slice) = recent.unwritten.front().cloned() {
+            if let Err(error) = MutexGuard::unlocked(&mut recent, || self.history.append(&slice)) {
+                if !was_failing {
+                    tracing::warn!(%error, "cannot store metrics");
+                }
+                return;
+            }
+            recent.unwritten.pop_front();
+        }
+    }
+
+    /// Reads one record for each step with measurements, as many as fit into a response.
+    ///
+    /// # Errors
+    ///
+    /// I/O errors.
+    pub(crate) fn read(&self, query: &SeriesQuery) -> io::Result<MetricResponse> {
+        let top = if query.sources == SeriesSources::Load {
+            self.top_workloads(query)?
+        } else {
+            BTreeSet::new()
+        };
+        let is_selected = |source: &MetricSource| query.sources.has(source) || top.contains(source);
+        let points_each = u64::from(query.window.count) * query.metrics.len().max(1) as u64;
+
+        let mut sources = BTreeSet::new();
+        let mut points = 0;
+        let mut steps = BTreeMap::new();
+        self.visit(query, is_selected, |record| {
+            sources.extend(record.sources.keys().cloned());
+            points = points_each.saturating_mul(sources.len() as u64);
+            if points <= MetricResponse::MAX_POINTS {
+                let start = query.window.start_of_step(record.at);
+                steps.entry(start).or_insert_with(|| MetricRecord::new(start)).add(&record);
+            }
+        })?;
+        if points > MetricResponse::MAX_POINTS {
+            return Ok(MetricResponse::TooMuch { points, max: MetricResponse::MAX_POINTS });
+        }
+
+        let mut records = Vec::new();
+        let mut len = 0;
+        for record in steps.into_values().filter(|record| record.at >= query.page_from) {
+            len += wire::to_bytes(&record).map_err(io::Error::other)?.len();
+            if len > PAGE_LEN && !records.is_empty() {
+                return Ok(MetricResponse::Series { records, next: Some(record.at) });
+            }
+            records.push(record);
+        }
+        Ok(MetricResponse::Series { records, next: None })
+    }
+
+    /// Returns the agents, jobs and programs that used the most CPU time or memory in the window.
+    fn top_workloads(&self, query: &SeriesQuery) -> io::Result<BTreeSet<MetricSource>> {
+        let mut whole = MetricRecord::new(query.window.from);
+        self.visit(query, |source| !query.sources.has(source), |record| whole.add(&record))?;
+
+        let mut top = BTreeSet::new();
+        for metric in [Metric::AgentCpu, Metric::AgentMemory] {
+            let sources = whole.sources.keys();
+            let mut usages: Vec<_> = sources
+                .filter_map(|source| Some((whole.point(source, metric)?.sum, source)))
+                .collect();
+            usages.sort_by(|(left, _), (right, _)| right.total_cmp(left));
+            top.extend(usages.into_iter().take(TOP_WORKLOADS).map(|(_, source)| source.clone()));
+        }
+        Ok(top)
+    }
+
+    /// Visits records that contain each requested measurement of the window exactly once.
+    fn visit(
+        &self,
+        query: &SeriesQuery,
+        is_selected: impl Fn(&MetricSource) -> bool,
+        mut visit: impl FnMut(MetricRecord),
+    ) -> io::Result<()> {
+        let span = query.window.span();
+        let mut visit_selected = |mut record: MetricRecord| {
+            select(&mut record, query, &is_selected);
+            if span.contains(&record.at) && !record.sources.is_empty() {
+                visit(record);
+            }
+        };
+        if query.node != self.me {
+            return self.copies.of(query.node).visit(&span, visit_selected);
+        }
+
+        let recent = self.recent.lock();
+        let step = u64::from(query.window.step.max(1));
+        // Steps that divide slices need the seconds in memory.
+        if !step.is_multiple_of(Recorder::SLICE_SECONDS)
+            && let Some(live) = recent.recorder.span()
+        {
+            let mut from = span.start.max(live.start);
+            while from < span.end.min(live.end) {
+                let until = query.window.start_of_step(from) + step;
+                visit_selected(recent.recorder.summarise(from..until, &is_selected));
+                from = until;
+            }
+            drop(recent);
+            return self.history.visit(&(span.start..live.start), visit_selected);
+        }
+
+        let mut slices = recent.unwritten.clone();
+        slices.extend(recent.recorder.open_slice(&is_selected));
+        drop(recent);
+
+        // These slices may reach the disk while it is read.
+        let in_memory: BTreeSet<u64> = slices.iter().map(|slice| slice.at).collect();
+        slices.into_iter().for_each(&mut visit_selected);
+        self.history.visit(&span, |record| {
+            if !in_memory.contains(&record.at) {
+                visit_selected(record);
+            }
+        })
+    }
+}
+
+/// Removes the sources and metrics that a query does not ask for.
+fn select(
+    record: &mut MetricRecord,
+    query: &SeriesQuery,
+    is_selected: impl Fn(&MetricSource) -> bool,
+) {
+    let has_percentiles = query.metrics.iter().any(|metric| metric.kind() != MetricKind::Value);
+    record.sources.retain(|source, summary| {
+        if !is_selected(source) {
+            return false;
+        }
+
+        summary.points.retain(|metric, _| {
+            query.metrics.contains(metric) || query.own && matches!(metric, Metric::Own(_))
+        });
+        if !has_percentiles {
+            summary.latency = Histogram::default();
+        }
+        !summary.is_empty()
+    });
+}

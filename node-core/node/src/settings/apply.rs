@@ -1,0 +1,267 @@
+//! Task that applies settings to the node.
+
+use std::{future::pending, sync::Arc, time::Duration};
+
+use covey_cluster_logic::{
+    cluster_state::{ClusterState, StatePart},
+    settings::Values,
+};
+use covey_node_logic::{Command, Input};
+use covey_os::clock;
+use covey_raft::{ConsensusHandle, ProposeError, RaftGroup, RaftStoreFault, VoterThresholds};
+use covey_runner::Host;
+use covey_types::{NodeId, event::EventKind};
+use tokio::{
+    sync::{mpsc, watch},
+    time::sleep,
+};
+
+use super::{NodeSettings, PendingChange};
+use crate::{
+    base::{
+        Base, logging,
+        requests::{DriverRequest, RequestQueue},
+    },
+    blob_transfer::Content,
+    call_limits::{Guard, Rules},
+};
+
+/// Starts the task that applies the settings.
+pub(crate) fn start(base: &Base, settings: NodeSettings, guard: Guard, content: Content) {
+    base.supervise("settings", move |base| {
+        let Base { id: own_id, consensus, host, inputs, requests, .. } = base;
+        let targets = SettingsTargets {
+            own_id,
+            consensus,
+            host,
+            guard: guard.clone(),
+            content: content.clone(),
+            inputs,
+            requests,
+        };
+        SettingsFollower::new(settings.clone(), targets).run()
+    });
+}
+
+/// Components that settings apply to.
+#[derive(Debug)]
+struct SettingsTargets {
+    own_id: NodeId,
+    consensus: ConsensusHandle,
+    host: Host,
+    guard: Guard,
+    content: Content,
+    /// Input channel of the node, which closes when the node stops.
+    inputs: mpsc::Sender<Input>,
+    requests: RequestQueue,
+}
+
+/// Applies settings to the node, records local changes as events, and proposes pending changes.
+#[derive(Debug)]
+struct SettingsFollower {
+    settings: NodeSettings,
+    targets: SettingsTargets,
+    values: watch::Receiver<Arc<Values>>,
+    /// Last observed settings version.
+    version: Option<u64>,
+    /// Number of the last applied rate-limit reset; `None` until the first read of a Raft group.
+    /// Resets from before that read are not applied.
+    last_reset: Option<u64>,
+    /// Last reported fault of the Raft store.
+    raft_fault: watch::Receiver<Option<RaftStoreFault>>,
+}
+
+impl SettingsFollower {
+    /// Interval between proposals of a pending change.
+    const RETRY_INTERVAL: Duration = Duration::from_millis(500);
+    /// Timeout of a proposal.
+    const PROPOSAL_TIMEOUT: Duration = Duration::from_secs(2);
+
+    fn new(settings: NodeSettings, targets: SettingsTargets) -> Self {
+        let values = settings.changes();
+        let raft_fault = targets.consensus.fault();
+        Self { settings, targets, values, version: None, last_reset: None, raft_fault }
+    }
+
+    /// Runs until the node stops.
+    async fn run(mut self) {
+        let mut group_changes = self.targets.consensus.subscribe();
+        let mut changes: Option<watch::Receiver<u64>> = None;
+        let mut group: Option<Arc<RaftGroup>> = None;
+        if !self.apply().await {
+            return;
+        }
+        loop {
+            let current_group = self.targets.consensus.group();
+            if current_group.as_ref().map(Arc::as_ptr) != group.as_ref().map(Arc::as_ptr) {
+                group = current_group;
+                changes = group.as_ref().map(|group| group.follow(StatePart::Settings));
+                (self.version, self.last_reset) = (None, None);
+            }
+            let has_new_version = group.as_ref().is_some_and(|group| self.read_settings(group));
+            if self.values.has_changed().unwrap_or(false) && !self.apply().await {
+                return;
+            }
+            if has_new_version {
+                self.settings.mark_current();
+            }
+            self.record_changes().await;
+            self.record_quarantine().await;
+            let has_pending = self.propose(group.as_deref()).await;
+            let Self { settings, targets, raft_fault, .. } = &mut self;
+            let node_stop = targets.inputs.closed();
+            let retry = async {
+                if has_pending { sleep(Self::RETRY_INTERVAL).await } else { pending().await }
+            };
+            tokio::select! {
+                () = node_stop => return,
+                result = group_changes.changed() => if result.is_err() { return },
+                result = raft_fault.changed() => {
+                    // Keeps the change unseen, so that `record_quarantine` notices it in the next
+                    // round.
+                    raft_fault.mark_changed();
+                    if result.is_err() { return }
+                }
+                () = wait_for_entry(&mut changes) => {}
+                () = settings.changed() => {}
+                () = retry => {}
+            }
+        }
+    }
+
+    /// Reads the replicated settings; returns `true` for a new version.
+    fn read_settings(&mut self, group: &RaftGroup) -> bool {
+        let (version, _) = group.read_local(|state| state.settings().version());
+        let is_new = self.version.replace(version) != Some(version);
+        if is_new {
+            let (settings, _) = group.read_local(|state| state.settings().clone());
+            self.settings.adopt(group.cluster(), settings);
+        }
+        self.reset_rates(group);
+        is_new
+    }
+
+    /// Applies the rate-limit resets that were committed since the last call.
+    fn reset_rates(&mut self, group: &RaftGroup) {
+        let (latest, _) = group.read_local(|state| state.quotas().last_reset());
+        let applied = *self.last_reset.get_or_insert(latest);
+        if applied < latest {
+            let read_resets =
+                |state: &ClusterState| state.quotas().resets_after(applied).cloned().collect();
+            let (resets, _): (Vec<_>, _) = group.read_local(read_resets);
+            self.targets.guard.reset_rates(&resets, latest);
+            self.last_reset = Some(latest);
+        }
+    }
+
+    /// Applies the values to all components; returns `false` once the node has stopped.
+    async fn apply(&mut self) -> bool {
+        let values = Arc::clone(&self.values.borrow_and_update());
+        let level = self.settings.sets_log_level().then_some(values.log_level);
+        logging::set_level(level);
+        let lines = usize::try_from(values.log_lines).unwrap_or(usize::MAX);
+        self.targets.host.logs().set_capacity(lines);
+        let probation = values.voter_probation;
+        let absence = values.voter_absence;
+        self.targets.guard.set_rules(Rules::from(&*values));
+        self.targets.consensus.set_thresholds(VoterThresholds { probation, absence });
+        self.targets.content.set_quota(values.content_mib).await;
+
+        let request = DriverRequest::Settings(Box::new(Values::clone(&values)));
+        self.targets.requests.send(request).await.is_some()
+    }
+
+    /// Records local changes as events, and removes the recorded ones from the queue.
+    async fn record_changes(&self) {
+        let events = self.settings.pending_events();
+        let count = events.len();
+        if count > 0 && self.record_events(events).await {
+            self.settings.discard_recorded(count);
+        }
+        warn_if_unsaved(self.settings.save().await);
+    }
+
+    /// Records the quarantine of a Raft store as an event.
+    async fn record_quarantine(&mut self) {
+        if !self.raft_fault.has_changed().unwrap_or(false) {
+            return;
+        }
+        let fault = self.raft_fault.borrow_and_update().clone();
+        if let Some(RaftStoreFault::Refilling { quarantine_path }) = fault {
+            let path = quarantine_path.display().to_string();
+            self.record_events(vec![EventKind::StoreQuarantined { path }]).await;
+        }
+    }
+
+    async fn record_events(&self, events: Vec<EventKind>) -> bool {
+        let command = Command::NoteSettings { events };
+        let request = |reply| DriverRequest::Command { actor: self.targets.own_id, command, reply };
+        matches!(self.targets.requests.request(request).await, Ok(Ok(_)))
+    }
+
+    /// Proposes pending changes in order; returns `true` if some remain.
+    async fn propose(&self, group: Option<&RaftGroup>) -> bool {
+        while let Some(change) = self.settings.next_pending() {
+            if change.expires <= clock::wall() {
+                let reason = if change.is_forwarded {
+                    "no answer came in time: the change may have been applied"
+                } else {
+                    "too few computers were reachable in time"
+                };
+                warn_if_unsaved(self.settings.drop_pending(&change.id, reason).await);
+                continue;
+            }
+            let Some(group) = group else { return true };
+            if !self.propose_change(group, change).await {
+                return true;
+            }
+        }
+        false
+    }
+
+    /// Proposes a pending change; returns `false` if the change must be tried again.
+    async fn propose_change(&self, group: &RaftGroup, change: PendingChange) -> bool {
+        let key = change.proposal_key();
+        let PendingChange { id, command, is_forwarded, .. } = change;
+        let result = group.propose(command, key, Self::PROPOSAL_TIMEOUT).await;
+        match result {
+            Ok(_) => warn_if_unsaved(self.settings.confirm_pending(&id).await),
+            Err(
+                error @ (ProposeError::Refused(_)
+                | ProposeError::Forbidden
+                | ProposeError::TooLarge { .. }),
+            ) => {
+                warn_if_unsaved(self.settings.drop_pending(&id, &error.to_string()).await);
+            }
+            Err(ProposeError::Unknown) => {
+                if !is_forwarded {
+                    warn_if_unsaved(self.settings.mark_forwarded(&id).await);
+                }
+                return false;
+            }
+            Err(
+                ProposeError::NoQuorum { .. }
+                | ProposeError::NoLeader
+                | ProposeError::Stopped { .. },
+            ) => return false,
+        }
+        true
+    }
+}
+
+/// Waits for the next log entry that changes the settings; waits forever without a Raft group.
+async fn wait_for_entry(index: &mut Option<watch::Receiver<u64>>) {
+    if let Some(receiver) = index
+        && receiver.changed().await.is_ok()
+    {
+        return;
+    }
+    *index = None;
+    pending::<()>().await;
+}
+
+fn warn_if_unsaved<T>(result: std::io::Result<T>) {
+    if let Err(error) = result {
+        tracing::warn!(%error, "cannot write the settings cache to disk");
+    }
+}
