@@ -2,7 +2,6 @@
 
 #![expect(
     clippy::needless_pass_by_value,
-    clippy::let_underscore_must_use,
     reason = "Tauri's macro calls a command by value, and drops what it has sent"
 )]
 

@@ -134,7 +134,6 @@ fn announce_restart(world: &mut World, machine: usize) {
     world.kill(machine);
 }
 
-#[expect(clippy::unwrap_in_result, reason = "a node that is off must not pass as no lease")]
 fn lease_of(world: &World, machine: usize, stack: &Name) -> Option<LeaseTimes> {
     world.node(machine).unwrap().stack_leases().stacks[stack]
 }

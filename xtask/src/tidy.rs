@@ -1,8 +1,8 @@
-//! Checks beyond compiler and clippy: wording, module heads, file sizes, imports, import cycles,
+//! Checks beyond compiler and clippy: missing docs, imports, import cycles,
 //! dependencies of crates, owners of tasks, the code map, and the references of the documents.
 //!
 //! Each rule is a function of a file's path and text. A finding is a line that begins with
-//! `path:line`, which a terminal can open. Long files are reported, but do not fail the check.
+//! `path:line`, which a terminal can open.
 
 mod code_map;
 mod crates;
@@ -11,7 +11,6 @@ mod docs_index;
 mod documents;
 mod imports;
 mod labels;
-mod language;
 mod spawns;
 mod text;
 
@@ -21,9 +20,6 @@ use crate::{
     files, places,
     shell::{Failure, print_line, read},
 };
-
-/// Number of lines, without inner tests, above which a Rust file probably has two responsibilities.
-const LONG_FILE_LINES: usize = 400;
 
 /// Checks every file of the tree.
 pub(crate) fn tidy() -> Result<(), Failure> {
@@ -38,17 +34,12 @@ pub(crate) fn tidy() -> Result<(), Failure> {
         lines.extend(imports::findings(path, &content));
         lines.extend(crates::findings(path, &content));
         lines.extend(spawns::findings(path, &content));
-        let length = text::length(&content);
-        if path.ends_with(".rs") && length > LONG_FILE_LINES {
-            print_line(&format!("  {path} has {length} lines: is it one job?"));
-        }
         contents.insert(path.clone(), content);
     }
     lines.extend(documents::findings(&tracked, &contents));
     lines.extend(docs_index::findings(&contents));
     lines.extend(cycles::findings(&contents));
     lines.extend(labels::findings(&contents));
-    lines.extend(language::findings(&contents));
     print_line(&format!("  {} files read", contents.len()));
     if lines.is_empty() { Ok(()) } else { Err(Failure::Findings { check: "tidy", lines }) }
 }

@@ -111,7 +111,6 @@ fn print_usage(error: &clap::Error, arguments: &[OsString]) -> ExitCode {
     error.exit_code()
 }
 
-#[expect(clippy::too_many_lines, reason = "one arm for each command")]
 async fn run(covey: Covey, out: &Out) -> CliResult<()> {
     let selector = covey.place;
     match covey.verb {

@@ -58,7 +58,6 @@ impl TypedAddress {
         }
     }
 
-    #[expect(clippy::wildcard_enum_match_arm, reason = "libp2p knows some forty protocols")]
     fn from_multiaddr(address: Multiaddr) -> Option<Self> {
         if let Some(Protocol::Ip6zone(zone)) = address.iter().next() {
             return Some(Self::Host(format!("{}%{zone}", ip_of(&address)?), tcp_port(&address)?));
@@ -146,7 +145,6 @@ pub(super) fn with_tcp_port(address: &Multiaddr, port: u16) -> Option<Multiaddr>
 }
 
 /// Returns the IP address at the start of a multiaddress, after an optional zone.
-#[expect(clippy::wildcard_enum_match_arm, reason = "libp2p knows some forty protocols")]
 pub(super) fn ip_of(address: &Multiaddr) -> Option<IpAddr> {
     match address.iter().find(|part| !matches!(part, Protocol::Ip6zone(_)))? {
         Protocol::Ip4(ip) => Some(ip.into()),

@@ -125,10 +125,6 @@ impl NetworkBehaviour for SourceLimits {
         Ok(dummy::ConnectionHandler)
     }
 
-    #[expect(
-        clippy::wildcard_enum_match_arm,
-        reason = "the enum is non-exhaustive, and only the end of a connection matters here"
-    )]
     fn on_swarm_event(&mut self, event: FromSwarm<'_>) {
         match event {
             FromSwarm::ConnectionClosed(ConnectionClosed { connection_id, .. }) => {

@@ -221,7 +221,6 @@ async fn lookup_addresses(
     if multiaddrs.is_empty() { Err(unknown_name()) } else { Ok(multiaddrs) }
 }
 
-#[expect(clippy::wildcard_enum_match_arm, reason = "the resolver knows dozens of errors")]
 fn to_dns_error(error: &NetError) -> DnsError {
     match error {
         NetError::Timeout | NetError::NoConnections => DnsError::Silent,

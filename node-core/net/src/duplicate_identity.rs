@@ -135,10 +135,6 @@ async fn query_duplicate(
     let multiaddr = address::from_socket_addr(lobby);
     swarm.dial(DialOpts::peer_id(peer).addresses(vec![multiaddr]).build()).ok()?;
     loop {
-        #[expect(
-            clippy::wildcard_enum_match_arm,
-            reason = "one connection with one request: other events are irrelevant"
-        )]
         match swarm.select_next_some().await {
             SwarmEvent::ConnectionEstablished { .. } => {
                 let question = CheckQuestion::without_probes(instance);

@@ -256,10 +256,6 @@ impl Fabric {
         self.outbox.send(Input::DialFailed { peer, failure });
     }
 
-    #[expect(
-        clippy::wildcard_enum_match_arm,
-        reason = "the enum is non-exhaustive, and other events report the omitted cases"
-    )]
     fn on_event(&mut self, event: SwarmEvent<FabricBehaviourEvent>) {
         match event {
             SwarmEvent::Behaviour(event) => self.on_behaviour(event),
@@ -364,7 +360,6 @@ impl Fabric {
         }
     }
 
-    #[expect(clippy::wildcard_enum_match_arm, reason = "other queries and requests have no effect")]
     fn on_routing(&mut self, event: kad::Event) {
         match event {
             kad::Event::OutboundQueryProgressed { id, result, step, .. } => match result {

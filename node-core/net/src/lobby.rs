@@ -229,10 +229,6 @@ impl Lobby {
         }
     }
 
-    #[expect(
-        clippy::wildcard_enum_match_arm,
-        reason = "the enum is non-exhaustive, and other events report the omitted cases"
-    )]
     fn on_event(&mut self, event: SwarmEvent<LobbyBehaviourEvent>) {
         match event {
             SwarmEvent::Behaviour(event) => self.on_behaviour(event),

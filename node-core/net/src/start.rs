@@ -50,7 +50,6 @@ impl fmt::Debug for PendingFabric {
 /// # Errors
 ///
 /// See [`NetError`]; no port stays open.
-#[expect(clippy::too_many_lines, reason = "assembles the components in sequence")]
 pub fn start(
     config: NetConfig,
 ) -> Result<(Net, mpsc::Receiver<NetEvent>, PendingFabric), NetError> {

@@ -1,7 +1,6 @@
 //! Tests of the networks with real sockets on loopback; multicast stays off.
 
 #![expect(
-    clippy::wildcard_enum_match_arm,
     clippy::needless_pass_by_value,
     reason = "a test looks for one event among all that come"
 )]

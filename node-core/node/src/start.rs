@@ -71,7 +71,6 @@ struct Foundation {
 /// # Errors
 ///
 /// See [`StartError`].
-#[expect(clippy::too_many_lines, reason = "assembles the components in sequence")]
 pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> {
     descriptors::raise();
     let lock = driver::open_folder(&options)?;
@@ -175,7 +174,6 @@ pub async fn start(mut options: StartOptions) -> Result<NodeHandle, StartError> 
 }
 
 /// Starts the features in the order of their dependencies.
-#[expect(clippy::too_many_lines, reason = "one line for each feature")]
 fn start_features(options: &StartOptions, foundation: Foundation) -> Result<NodeParts, StartError> {
     let Foundation { base, store, rpc, content, settings, sampler, cpus, names } = foundation;
     // The steps that can fail come first, so that a failed start leaves no task behind.

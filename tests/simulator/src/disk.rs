@@ -19,7 +19,6 @@ use covey_types::{
 
 /// Persistent state of one machine.
 #[derive(Clone, Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "the conditions of a disk are independent")]
 pub struct Disk {
     /// Last incarnation written; durable before the node uses it.
     pub incarnation: Incarnation,

@@ -168,7 +168,6 @@ impl Oracle {
 const MIN_STAMP: Stamp = Stamp { wall: Wall(0), counter: 0, node: covey_types::NodeId([0; 32]) };
 
 /// Shared keys that a command writes.
-#[expect(clippy::too_many_lines, reason = "a table of all commands")]
 fn written_by(command: &Command) -> Vec<SharedKey> {
     match command {
         Command::StartAgent { spec, .. }

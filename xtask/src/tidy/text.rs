@@ -1,22 +1,4 @@
-//! Text rules for one file: module head, wording, and forbidden text.
-
-/// Filler words that the style guide forbids.
-const FILLER_WORDS: [&str; 11] = [
-    "comprehensive",
-    "robust",
-    "powerful",
-    "seamless",
-    "sophisticated",
-    "simply",
-    "just",
-    "various",
-    "leverage",
-    "utilize",
-    "utilise",
-];
-
-/// Parts of type names that carry no meaning.
-const VAGUE_NAME_PARTS: [&str; 6] = ["Manager", "Processor", "Helper", "Util", "Common", "Misc"];
+//! Text rules for one file: missing docs, silenced checks, and paths of one machine.
 
 /// Attributes that hide a finding. Each is split by `concat!`, so that this file passes the check.
 const SUPPRESSING_ATTRIBUTES: [&str; 4] = [
@@ -40,17 +22,16 @@ pub(super) fn is_source(path: &str) -> bool {
     !generated && (KINDS.iter().any(|kind| path.ends_with(kind)) || path == ".ci/run")
 }
 
-/// Number of lines before the inner tests.
-pub(super) fn length(content: &str) -> usize {
-    content.lines().take_while(|line| *line != "#[cfg(test)]").count()
-}
-
 /// Violations of the text rules in one file.
 pub(super) fn findings(path: &str, content: &str) -> Vec<String> {
     let mut out = Vec::new();
     if !has_head(path, content) {
         out.push(format!("{path}:1: opens with one sentence on what it is for"));
     }
+    if is_product_code(path) {
+        out.extend(undocumented_items(path, content));
+    }
+
     for (number, line) in (1..).zip(content.lines()) {
         let mut report = |message: String| out.push(format!("{path}:{number}: {message}"));
         for folder in MACHINE_SPECIFIC_FOLDERS.iter().filter(|folder| line.contains(**folder)) {
@@ -62,12 +43,6 @@ pub(super) fn findings(path: &str, content: &str) -> Vec<String> {
             {
                 report(format!("hides a finding: {attribute}"));
             }
-            if let Some(name) = vague_name(line) {
-                report(format!("{name} does not say what it is"));
-            }
-        }
-        for word in filler_words(path, line) {
-            report(format!("{word:?} says nothing"));
         }
     }
     out
@@ -83,33 +58,33 @@ fn has_head(path: &str, content: &str) -> bool {
     }
 }
 
-/// Returns the name of the type or module that `line` declares, if the name contains one of
-/// `VAGUE_NAME_PARTS`.
-fn vague_name(line: &str) -> Option<&str> {
-    let mut words = line.split([' ', '(', '<', '{', ';', ':']).filter(|word| !word.is_empty());
-    words.find(|word| ["struct", "enum", "trait", "mod"].contains(word))?;
-    let name = words.next()?;
-    let first = line.trim_start().split(' ').next()?;
-    let declaration_keywords =
-        ["struct", "enum", "trait", "mod", "pub", "pub(crate)", "pub(super)"];
-    let is_vague =
-        VAGUE_NAME_PARTS.iter().any(|part| name.contains(part) || name.eq_ignore_ascii_case(part));
-    (declaration_keywords.contains(&first) && is_vague).then_some(name)
+fn is_product_code(path: &str) -> bool {
+    let is_test = path.split('/').any(|part| ["tests", "tests.rs", "examples"].contains(&part));
+    path.ends_with(".rs") && !is_test
 }
 
-/// Returns the filler words in the prose of a line: the whole line in Markdown, the comment in
-/// Rust.
-fn filler_words<'l>(path: &str, line: &'l str) -> Vec<&'l str> {
-    let prose = if path.ends_with(".md") {
-        line
-    } else if path.ends_with(".rs") {
-        line.split_once("//").map_or("", |(_, comment)| comment)
-    } else {
-        ""
-    };
-    let is_filler =
-        |word: &&str| FILLER_WORDS.iter().any(|filler| word.eq_ignore_ascii_case(filler));
-    prose.split(|c: char| !c.is_alphanumeric() && c != '`' && c != '_').filter(is_filler).collect()
+/// Finds public items without a doc comment. Unlike the lint `missing_docs`, this spares fields.
+fn undocumented_items(path: &str, content: &str) -> Vec<String> {
+    const ITEM_KEYWORDS: [&str; 9] =
+        ["async", "const", "enum", "fn", "static", "struct", "trait", "type", "union"];
+
+    let mut out = Vec::new();
+    let mut has_doc = false;
+    for (number, line) in (1..).zip(content.lines().take_while(|line| *line != "mod tests {")) {
+        let line = line.trim();
+        // `$(#[` in a macro forwards the doc comments of the macro's input.
+        has_doc |= line.starts_with("///") || line.starts_with("$(#[");
+
+        let keyword = line.strip_prefix("pub ").and_then(|rest| rest.split(' ').next());
+        if !has_doc && keyword.is_some_and(|keyword| ITEM_KEYWORDS.contains(&keyword)) {
+            out.push(format!("{path}:{number}: a public item needs a doc comment"));
+        }
+
+        if line.is_empty() || line.ends_with(['{', '}', ';']) {
+            has_doc = false;
+        }
+    }
+    out
 }
 
 #[cfg(test)]
@@ -117,23 +92,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn filler_word_is_found_in_prose_and_not_in_code() {
-        assert_eq!(filler_words("a.rs", concat!("let just = 1; /", "/ Simply one.")), ["Simply"]);
-        assert_eq!(filler_words("a.md", "A robust thing, `just` as robustness."), ["robust"]);
-        assert!(filler_words("a.rs", "let just = 1;").is_empty());
-    }
+    fn public_item_without_docs_is_found() {
+        let content = "//! A.\n/// B.\npub struct B {\n    pub c: u64,\n}\npub fn d() {}\n";
 
-    #[test]
-    fn vague_name_is_found_where_it_is_declared() {
-        assert_eq!(vague_name("pub(crate) struct NodeManager {"), Some("NodeManager"));
-        assert_eq!(vague_name("mod util;"), Some("util"));
-        assert_eq!(vague_name("    let mod_util = NodeManager::new();"), None);
-        assert_eq!(vague_name("pub struct Community;"), None);
-    }
-
-    #[test]
-    fn length_stops_at_the_inner_tests() {
-        assert_eq!(length("//! A.\nfn a() {}\n#[cfg(test)]\nmod tests {}\n"), 2);
+        assert_eq!(findings("a.rs", content), ["a.rs:6: a public item needs a doc comment"]);
     }
 
     #[test]

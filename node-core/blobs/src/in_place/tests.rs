@@ -218,7 +218,6 @@ impl Computer {
         Self { root, store, place }
     }
 
-    #[expect(clippy::unwrap_in_result, reason = "a failed preparation must not pass as a refusal")]
     fn update(
         &self,
         entries: Vec<Entry>,

@@ -109,7 +109,6 @@ fn update_alone_is_no_change_of_data() {
 }
 
 /// Installs files, and returns the conflict.
-#[expect(clippy::unwrap_in_result, reason = "a failed set-up fails the test")]
 fn install(folder: &Path, files: &[(&str, &str)]) -> Option<PathBuf> {
     let sent = tempfile::tempdir().unwrap();
     for (name, text) in files {

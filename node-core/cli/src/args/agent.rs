@@ -297,7 +297,6 @@ fn require_runtime(argument: Arg) -> Arg {
 }
 
 #[derive(Debug, Args)]
-#[expect(clippy::struct_excessive_bools, reason = "flags of the command line")]
 pub(crate) struct ReachArgs {
     /// Open the ports to all devices on your network, such as phones: `--port` at
     /// `http://NAME.local:4703`, `--tcp` at its number

@@ -52,7 +52,6 @@ Examples:
   covey map --send {} -- sh -c 'sort {} | uniq -d' ::: *.txt
   ls *.wav | covey map --send {} --fetch {.}.mp3 -- ffmpeg -i {} {.}.mp3"
 )]
-#[expect(clippy::struct_excessive_bools, reason = "independent options of a command line")]
 pub(crate) struct MapArgs {
     /// Files and folders to send along with each job, such as {}
     #[arg(long, value_name = "PATH", num_args = 1..)]

@@ -102,10 +102,6 @@ impl ConnectionHandler for LanesHandler {
         self.to_open.push_back(request);
     }
 
-    #[expect(
-        clippy::wildcard_enum_match_arm,
-        reason = "the enum is non-exhaustive, and the rest concerns no stream of ours"
-    )]
     fn on_connection_event(
         &mut self,
         event: ConnectionEvent<'_, Protocols, Protocols, (), StreamRequest>,

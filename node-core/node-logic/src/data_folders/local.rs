@@ -12,7 +12,6 @@ use crate::records::{DataRecord, SpecVersion};
 
 /// Catalog of one agent as the host reported it, and the state of this node's work on it.
 #[derive(Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "a fetch, staging and a restore can overlap")]
 pub(super) struct LocalData {
     pub(super) catalog: Arc<Catalog>,
     /// Latest known holder; ahead of the catalog until the host has written it.

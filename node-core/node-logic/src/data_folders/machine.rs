@@ -137,10 +137,6 @@ impl DataService {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        #[expect(
-            clippy::wildcard_enum_match_arm,
-            reason = "a service handles only the events that concern it"
-        )]
         match event {
             InternalEvent::RecordChanged(node, NodeRecordKey::Data(name))
                 if *node != self.me || self.agents.contains_key(name) =>

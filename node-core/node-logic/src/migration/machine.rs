@@ -139,10 +139,6 @@ impl Migration {
         out: &mut Outbox,
     ) {
         self.dirty = true;
-        #[expect(
-            clippy::wildcard_enum_match_arm,
-            reason = "a service handles only the events that concern it"
-        )]
         match event {
             InternalEvent::AgentAwaitsState(name, epoch) => {
                 self.copies.on_instance_start(name, *epoch, view, out);

@@ -260,7 +260,6 @@ impl OutgoingHandOffs {
         };
         let name = name.clone();
         outgoing.query_at = now.at + Self::STATUS_INTERVAL;
-        #[expect(clippy::wildcard_enum_match_arm, reason = "an acceptance needs no answer")]
         match message {
             MigrationMessage::Ready { .. }
                 if matches!(outgoing.stage, OutgoingStage::Preparing(_)) =>

@@ -176,10 +176,6 @@ impl Registry {
         gossip: &GossipState,
         out: &mut Outbox,
     ) {
-        #[expect(
-            clippy::wildcard_enum_match_arm,
-            reason = "a service handles only the events that concern it"
-        )]
         match event {
             InternalEvent::RecordChanged(origin, key) => {
                 self.on_record(*origin, key, gossip, out);

@@ -170,7 +170,6 @@ impl Node {
     }
 
     /// Executes an authorised command; returns `None` if a service sends the reply later.
-    #[expect(clippy::too_many_lines, reason = "one arm for each command")]
     fn execute(
         &mut self,
         now: Now,

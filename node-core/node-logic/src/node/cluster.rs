@@ -113,10 +113,6 @@ impl Node {
     /// and Ravishankar, 1998), without members that are gone. If each of a thousand members
     /// recorded the loss of one, the cluster would store a million copies.
     pub(super) fn is_witness_of(&self, kind: &EventKind) -> bool {
-        #[expect(
-            clippy::wildcard_enum_match_arm,
-            reason = "every other kind of event concerns this node itself"
-        )]
         let node = match kind {
             EventKind::MemberUp { node }
             | EventKind::MemberSuspected { node }
@@ -274,7 +270,6 @@ impl Node {
         ticket: Ticket,
         command: Command,
     ) -> Result<(), CommandError> {
-        #[expect(clippy::wildcard_enum_match_arm, reason = "only pairing commands are routed here")]
         match command {
             Command::Ask { peer } => self.pairing.request_to_join(now, ticket, peer),
             Command::Withdraw => self.pairing.withdraw(now, ticket),

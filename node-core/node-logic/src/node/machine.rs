@@ -181,7 +181,6 @@ impl Node {
     }
 
     /// Handles an input.
-    #[expect(clippy::too_many_lines, reason = "one arm for each input")]
     pub fn handle(&mut self, now: Now, input: Input) {
         self.now = now;
         self.membership.begin_step(now, &mut self.out);

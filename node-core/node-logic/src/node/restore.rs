@@ -70,7 +70,6 @@ pub struct StoredState {
 
 /// Machine of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-#[expect(clippy::struct_excessive_bools, reason = "independent properties of a machine")]
 pub struct Machine {
     pub version: String,
     /// `linux`, `macos`, `windows`.

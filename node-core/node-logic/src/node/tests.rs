@@ -364,10 +364,6 @@ impl TestNode {
     /// Performs all pending effects of the node.
     fn drain(&mut self) {
         while let Some(effect) = self.node.poll_effect() {
-            #[expect(
-                clippy::wildcard_enum_match_arm,
-                reason = "the other effects concern other nodes"
-            )]
             match effect {
                 Effect::Append { ticket, records } => self.unsynced.push((ticket, records)),
                 Effect::Listen(ports) => self.listeners = ports,

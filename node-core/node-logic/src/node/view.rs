@@ -94,7 +94,6 @@ pub struct FreezeView {
 
 /// Member as seen by this node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-#[expect(clippy::struct_excessive_bools, reason = "independent columns of a row")]
 pub struct NodeView {
     pub id: NodeId,
     pub name: String,

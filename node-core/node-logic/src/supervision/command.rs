@@ -34,7 +34,6 @@ use crate::{
 
 /// Specification that a user submits.
 #[derive(Clone, Debug)]
-#[expect(clippy::struct_excessive_bools, reason = "independent options of a command")]
 pub struct AgentOrder {
     pub spec: AgentSpec,
     /// Preferred node.

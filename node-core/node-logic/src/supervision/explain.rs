@@ -136,7 +136,6 @@ impl DecisionInputs<'_> {
 
     /// Returns a hold reason as a text for users.
     #[must_use]
-    #[expect(clippy::too_many_lines, reason = "one arm for each reason")]
     pub fn sentence(&self, hold: &HoldReason) -> String {
         let title = |node: &NodeId| self.title_of(*node);
         match hold {

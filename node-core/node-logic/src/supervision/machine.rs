@@ -264,10 +264,6 @@ impl Supervision {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        #[expect(
-            clippy::wildcard_enum_match_arm,
-            reason = "a service handles only the events that concern it"
-        )]
         match event {
             InternalEvent::RecordChanged(origin, key) => self.on_record(*origin, key, view, out),
             InternalEvent::SharedChanged(SharedKey::Scheduling(_) | SharedKey::Freeze) => {

@@ -35,7 +35,6 @@ pub struct ModelAlias {
 
 /// Model of a server.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
-#[expect(clippy::struct_excessive_bools, reason = "independent columns of a row")]
 pub struct ModelRow {
     pub model: String,
     /// Agent, or replica, that shares the server.

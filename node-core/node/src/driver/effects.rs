@@ -36,7 +36,6 @@ impl Driver {
         self.views.names_changed(self.node.registry().changes().head());
     }
 
-    #[expect(clippy::too_many_lines, reason = "one arm for each effect")]
     async fn execute(&mut self, effect: Effect) {
         match effect {
             Effect::Send { to, message } => self.parts.net.send(to, &message),

@@ -310,7 +310,6 @@ impl Driver {
     }
 
     pub(super) async fn handle(&mut self, input: Input) {
-        #[expect(clippy::wildcard_enum_match_arm, reason = "all other inputs may change the views")]
         let change = match &input {
             Input::Message { message: Message::Detector(_), .. }
             | Input::Sampled(_)

@@ -409,7 +409,6 @@ impl IntoResponse for ApiError {
     }
 }
 
-#[expect(clippy::too_many_lines, reason = "one arm for each status")]
 fn http_status(cause: &ErrorCode) -> StatusCode {
     match cause {
         ErrorCode::Unauthorized => StatusCode::UNAUTHORIZED,

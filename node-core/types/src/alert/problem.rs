@@ -166,7 +166,6 @@ impl ProblemKind {
     /// Returns the rule whose alert reports this kind; `None` for kinds without an alert. Kinds
     /// with the same cause share a rule, so that a person is notified only once.
     #[must_use]
-    #[expect(clippy::wildcard_enum_match_arm, reason = "a new kind has a rule of its name")]
     pub fn rule(self) -> Option<AlertRule> {
         match self {
             Self::NoQuorum => Some(AlertRule::NoQuorum),

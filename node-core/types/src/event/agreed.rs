@@ -43,10 +43,6 @@ impl EventKind {
     /// primitive, or the number of an auction, a session or a question to people.
     #[must_use]
     pub fn changed_object(&self) -> Option<Name> {
-        #[expect(
-            clippy::wildcard_enum_match_arm,
-            reason = "all other kinds are observations of a node"
-        )]
         match self.base_kind() {
             Self::LeaseGranted { lock, .. } | Self::LeaseEnded { lock, .. } => {
                 Some(lock.name.clone())

@@ -9,10 +9,6 @@ impl EventKind {
     /// Returns the node or agent concerned.
     #[must_use]
     pub fn subject(&self) -> Option<Subject> {
-        #[expect(
-            clippy::wildcard_enum_match_arm,
-            reason = "all other kinds concern neither a node nor an agent"
-        )]
         match self.base_kind() {
             Self::MemberAdmitted { node, .. }
             | Self::MemberRevoked { node }
@@ -68,10 +64,6 @@ impl EventKind {
     /// only in agent and measurements. `None` if the event is never grouped.
     #[must_use]
     pub fn group(&self) -> Option<String> {
-        #[expect(
-            clippy::wildcard_enum_match_arm,
-            reason = "all other kinds are rare, or requested by a user"
-        )]
         let detail = match self {
             Self::AgentStarted { .. } | Self::AgentConflicted { .. } => String::new(),
             Self::AgentPlaced { reason, .. } => format!("{reason:?}"),

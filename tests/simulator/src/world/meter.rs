@@ -92,7 +92,6 @@ impl World {
         if self.setup.decoding != Some(machine) {
             return input;
         }
-        #[expect(clippy::wildcard_enum_match_arm, reason = "only these come from other machines")]
         match input {
             Input::Message { from, message } => {
                 Input::Message { from, message: round_trip(message) }

@@ -265,7 +265,6 @@ impl World {
         }
     }
 
-    #[expect(clippy::too_many_lines, reason = "one arm for each effect")]
     fn perform(&mut self, machine: usize, effect: Effect) {
         let boot_count = self.machine(machine).boot_count;
         match effect {

@@ -343,10 +343,6 @@ impl Group {
         if self.silent {
             return self.fail_request(effect);
         }
-        #[expect(
-            clippy::wildcard_enum_match_arm,
-            reason = "the other effects concern other services"
-        )]
         let response = match effect {
             Effect::Claim { lock, claim, lease } => {
                 self.claim = Some((claim, lease));
@@ -372,10 +368,6 @@ impl Group {
 
     /// Returns the input with which a request fails when the Raft group does not respond.
     fn fail_request(&self, effect: Effect) -> Vec<Input> {
-        #[expect(
-            clippy::wildcard_enum_match_arm,
-            reason = "the other effects concern other services"
-        )]
         let input = match effect {
             Effect::Claim { lock, claim, .. } => {
                 Some(Input::Lease { lock, claim, lease_update: LeaseUpdate::Lost { holder: None } })

@@ -285,10 +285,6 @@ impl World {
         let gossip = &self.gossip;
         let out = &mut self.out;
         let registry = &mut self.registry;
-        #[expect(
-            clippy::wildcard_enum_match_arm,
-            reason = "the Raft group produces no other inputs"
-        )]
         match input {
             Input::Lease { claim, lease_update, .. } => {
                 registry.on_lease_update(now, claim, lease_update, gossip, out);

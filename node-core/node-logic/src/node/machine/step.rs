@@ -95,10 +95,6 @@ impl Node {
     /// Offers an internal event to every service, in the order listed in the documentation of
     /// `node`.
     fn offer(&mut self, now: Now, event: InternalEvent) {
-        #[expect(
-            clippy::wildcard_enum_match_arm,
-            reason = "a service handles only the events that concern it"
-        )]
         match &event {
             InternalEvent::PublishRecord(..) | InternalEvent::WriteShared(..) => {
                 return self.write(now, event);
@@ -163,10 +159,6 @@ impl Node {
 
     /// Applies a `PublishRecord` or `WriteShared` event to the gossip state.
     fn write(&mut self, now: Now, event: InternalEvent) {
-        #[expect(
-            clippy::wildcard_enum_match_arm,
-            reason = "a service handles only the events that concern it"
-        )]
         match event {
             InternalEvent::PublishRecord(key, value) => {
                 self.gossip.write_record(now, key, value, &mut self.out);

@@ -8,7 +8,6 @@ use super::{ErrorCode, advice};
 use crate::rpc::MAX_BODY_LEN;
 
 /// Returns the three sentences of an error: effect, reason, remedy.
-#[expect(clippy::too_many_lines, reason = "one table with a row for each error code")]
 pub(super) fn sentences(cause: &ErrorCode) -> (&'static str, String, &'static str) {
     match cause {
         ErrorCode::Unauthorized => (

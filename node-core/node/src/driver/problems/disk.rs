@@ -64,7 +64,6 @@ pub(super) fn problems(me: NodeId, parts: &NodeParts) -> Vec<ProblemView> {
 }
 
 /// Returns the state of the disk that a problem stands for.
-#[expect(clippy::wildcard_enum_match_arm, reason = "the remaining kinds do not concern the disk")]
 pub(super) fn state(kind: ProblemKind) -> DiskState {
     match kind {
         ProblemKind::DiskFull => DiskState::Full,

@@ -160,7 +160,6 @@ impl Availability {
 /// Returns the note of an event for each agent that it concerns.
 fn notes_of(event: &EventRecord) -> Vec<(Name, Note)> {
     let at = event.stamp.wall;
-    #[expect(clippy::wildcard_enum_match_arm, reason = "few events explain an outage")]
     let (name, kind) = match event.payload.base_kind() {
         EventKind::AgentRemoved { name } => (name, NoteKind::Removed),
         EventKind::DataRestored { name, node, age_ms } => {

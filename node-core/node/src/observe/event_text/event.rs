@@ -35,7 +35,6 @@ pub(crate) fn describe_repeats(event: &EventRecord) -> Option<String> {
 }
 
 /// Describes one occurrence of an event. The body of an application event is left to the client.
-#[expect(clippy::too_many_lines, reason = "one arm for each kind of event")]
 pub(crate) fn describe_event(event: &EventRecord) -> Sentence {
     let origin = &event.origin;
     match event.payload.base_kind() {

@@ -65,7 +65,6 @@ struct ContainerDescription {
 /// State of a container.
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
-#[expect(clippy::struct_excessive_bools, reason = "the API of the engines has this shape")]
 pub(super) struct ContainerState {
     pub(super) running: bool,
     #[serde(default)]

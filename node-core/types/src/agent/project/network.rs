@@ -13,7 +13,6 @@ use super::{Project, ProjectService, ServiceNetwork};
 /// Network of a project, as under `networks` at the top of a compose file.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(default)]
-#[expect(clippy::struct_excessive_bools, reason = "these are the switches of Compose")]
 pub struct ProjectNetwork {
     /// Name in the engine; `None`: `PROJECT_KEY`, or the key of an external network.
     pub name: Option<String>,

@@ -13,7 +13,6 @@ use crate::{
 /// Service of a project: one container. An empty value leaves the default of the image or engine.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(default)]
-#[expect(clippy::struct_excessive_bools, reason = "these are the switches of Compose")]
 pub struct ProjectService {
     /// Name of the image, such as `postgres:16`; an engine without the image pulls it.
     pub image: String,
