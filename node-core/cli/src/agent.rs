@@ -1,4 +1,9 @@
-//! Implements `covey agent`, and the commands for one agent.
+//! Implements `covey agent`, and the everyday commands that work without that noun (`covey start`,
+//! `covey ls`, …).
+//!
+//! A command only changes the desired state, which the nodes then reconcile. Most commands
+//! therefore send their request, and then watch the list of agents until the outcome shows. A name
+//! stands for a single agent, or for a service with several replicas.
 
 mod fields;
 mod images;
@@ -55,6 +60,7 @@ const REPLICA_MARGIN: Duration = Duration::from_secs(1);
 /// success. supervisord calls this `startsecs`.
 const TRIAL_TIME: Duration = Duration::from_secs(1);
 
+/// Executes a subcommand of `covey agent`.
 pub(super) async fn run(client: &Client, out: &Out, verb: AgentVerb) -> CliResult<()> {
     match verb {
         AgentVerb::Everyday(verb) => everyday(client, out, verb).await,
@@ -67,10 +73,12 @@ pub(super) async fn run(client: &Client, out: &Out, verb: AgentVerb) -> CliResul
     }
 }
 
+/// Executes a command that also works without the noun `agent`.
 pub(super) async fn everyday(client: &Client, out: &Out, verb: EverydayVerb) -> CliResult<()> {
     for name in away::changed_agents(&verb) {
         away::confirm(client, out, name).await?;
     }
+
     match verb {
         EverydayVerb::Start(args) => match (args.existing_agent(), &args.service) {
             (Some(_), Some(service)) => {
@@ -106,12 +114,14 @@ pub(super) async fn everyday(client: &Client, out: &Out, verb: EverydayVerb) -> 
 /// Removes agents. Stops at the first failure.
 async fn remove(client: &Client, out: &Out, names: Vec<Name>, force: bool) -> CliResult<()> {
     check_names(client, &names).await?;
+
     for name in names {
         client.request(&RemoveAgent { name: name.clone(), force }).await?;
         if !out.json {
             out.line(&format!("removed {name}"));
         }
     }
+
     if out.json {
         out.done("removed");
     }
@@ -120,14 +130,20 @@ async fn remove(client: &Client, out: &Out, names: Vec<Name>, force: bool) -> Cl
 
 /// Refuses a list of agents with an unknown name, before the first one is changed.
 async fn check_names(client: &Client, names: &[Name]) -> CliResult<()> {
+    // The first name needs no check: if it is unknown, its request fails before any change.
     let [first, further @ ..] = names else { return Ok(()) };
+
     for name in further {
         if !instances(client, name).await?.is_empty() {
             continue;
         }
 
-        let has_service = |agent: &AgentView| matches!(&agent.runtime, Runtime::Project(it) if it.services.contains_key(name.as_str()));
-        let advice = if instances(client, first).await?.iter().any(has_service) {
+        // `covey stop wiki db` probably means the service `db` of the stack `wiki`.
+        let is_service_of_first = instances(client, first).await?.iter().any(|agent| {
+            let Runtime::Project(project) = &agent.runtime else { return false };
+            project.services.contains_key(name.as_str())
+        });
+        let advice = if is_service_of_first {
             format!("to stop or restart one service, write `{first} --service {name}`")
         } else {
             "`covey ls` lists all".to_owned()
@@ -136,6 +152,7 @@ async fn check_names(client: &Client, names: &[Name]) -> CliResult<()> {
             "nothing was done, because there is no agent {name}; {advice}"
         )));
     }
+
     Ok(())
 }
 
@@ -162,27 +179,33 @@ async fn resume(client: &Client, out: &Out, name: &Name, wait: Option<Duration>)
         let remedy = format!("a new one needs a program: `covey start {name} -- PROGRAM`");
         return Err(CliError::Failed(format!("there is no agent {name}; {remedy}")));
     }
+
     let spec = client.request(&GetAgentSpec { name: name.clone() }).await?;
     client.request(&ResumeAgent { name: name.clone() }).await?;
+
     let stop_ms = agents.iter().map(|agent| agent.stop_ms).max().unwrap_or(0);
     let wait = wait.unwrap_or(START_MARGIN + Duration::from_millis(spec.limits.start_ms + stop_ms));
     if wait.is_zero() {
         out.done(&format!("starting {name}"));
         return Ok(());
     }
+
     let deadline = Instant::now() + wait;
     for agent in &agents {
         // A running instance satisfies the wait. The wait ignores any other instance from before
         // this start, because its exit is not the result of this start.
         let is_already_running = agent.phase == Some(AgentPhase::Running);
         let instance_to_ignore = if is_already_running { None } else { Some(agent) };
+
         let remaining = deadline.saturating_duration_since(Instant::now());
         let started =
             wait_for(client, out, &agent.id, instance_to_ignore, remaining, is_running).await?;
+
         if !is_already_running && lacks_readiness_check(&spec) {
             check_trial(client, &started).await?;
         }
     }
+
     out.done(&format!("{name} runs"));
     Ok(())
 }
@@ -197,6 +220,7 @@ async fn list(client: &Client, out: &Out) -> CliResult<()> {
     let problems = client.request(&GetStatus {}).await?.problems;
 
     out.result(&agents, || {
+        // Agents that need attention come first.
         let mut rows = agents.clone();
         rows.sort_by_key(|agent| !needs_attention(agent, &problems));
         agent_table(&rows, &names, clock::wall())
@@ -206,13 +230,15 @@ async fn list(client: &Client, out: &Out) -> CliResult<()> {
 
 /// Returns `true` for an agent that fails, cannot start, or has a problem other than a notice.
 fn needs_attention(agent: &AgentView, problems: &[ProblemView]) -> bool {
-    let is_its_problem = |problem: &ProblemView| {
+    if matches!(agent.health, AgentHealth::Unhealthy | AgentHealth::Waiting) {
+        return true;
+    }
+
+    problems.iter().any(|problem| {
         let Subject::Agent(name) = &problem.subject else { return false };
-        problem.severity != ProblemSeverity::Notice
-            && (*name == agent.id || agent.replica_of.as_ref() == Some(name))
-    };
-    matches!(agent.health, AgentHealth::Unhealthy | AgentHealth::Waiting)
-        || problems.iter().any(is_its_problem)
+        let concerns_agent = *name == agent.id || agent.replica_of.as_ref() == Some(name);
+        concerns_agent && problem.severity != ProblemSeverity::Notice
+    })
 }
 
 /// Shows an agent or a service. The exit code reports whether the agent, or every replica, runs.
@@ -242,61 +268,77 @@ pub(super) async fn web_address(client: &Client, name: &Name) -> CliResult<Strin
 /// Returns the addresses of an agent, at least one.
 async fn addresses(client: &Client, name: &Name) -> CliResult<Vec<String>> {
     let agents = instances(client, name).await?;
-    let agent = agents.first();
-    let agent = agent.ok_or_else(|| CliError::Failed(format!("there is no agent {name}")))?;
+    let Some(agent) = agents.first() else {
+        return Err(CliError::Failed(format!("there is no agent {name}")));
+    };
+
     let addresses = addresses_at(client, name, agent)?;
     if addresses.is_empty() {
-        return Err(CliError::Failed(match agent.runtime {
-            Runtime::Endpoint { .. } if agent.kind == AgentKind::Mcp => {
-                format!("{name} has no address of its own; assistants use `covey mcp {name}`")
-            }
-            Runtime::Endpoint { .. } => format!(
-                "{name} has no address of its own; programs use its models at \
-                 http://localhost:4702/v1"
-            ),
-            Runtime::Project(_) if !agent.remote_ports.is_empty() => {
-                format!("the ports of {name} are open only on the computer that runs it")
-            }
-            Runtime::Builtin { .. } | Runtime::Program(_) | Runtime::Project(_) => {
-                format!("{name} has no port; start it with `--port` or `--tcp`, and `--replace`")
-            }
-        }));
+        return Err(CliError::Failed(no_address_reason(name, agent)));
     }
+
     Ok(addresses)
 }
 
-/// Returns the addresses of an agent's ports: first that of its name, then the further ones.
+/// Explains why this computer has no address for an agent.
+fn no_address_reason(name: &Name, agent: &AgentView) -> String {
+    match agent.runtime {
+        Runtime::Endpoint { .. } if agent.kind == AgentKind::Mcp => {
+            format!("{name} has no address of its own; assistants use `covey mcp {name}`")
+        }
+        Runtime::Endpoint { .. } => format!(
+            "{name} has no address of its own; programs use its models at \
+             http://localhost:4702/v1"
+        ),
+        Runtime::Project(_) if !agent.remote_ports.is_empty() => {
+            format!("the ports of {name} are open only on the computer that runs it")
+        }
+        Runtime::Builtin { .. } | Runtime::Program(_) | Runtime::Project(_) => {
+            format!("{name} has no port; start it with `--port` or `--tcp`, and `--replace`")
+        }
+    }
+}
+
+/// Returns the addresses of an agent's ports, starting with `http://NAME.localhost`.
 fn addresses_at(client: &Client, name: &Name, agent: &AgentView) -> CliResult<Vec<String>> {
-    let http = Port::first_http(&agent.ports).map(|_| client.url_of(name)).transpose()?;
-    let mut addresses = Vec::from_iter(http);
+    let mut addresses = Vec::new();
+    if Port::first_http(&agent.ports).is_some() {
+        addresses.push(client.url_of(name)?);
+    }
     addresses.extend(agent.ports.iter().flat_map(|port| port.addresses(name)));
 
+    // Remote ports are open only on the computer that runs the agent.
     for number in &agent.remote_ports {
-        addresses.retain(|it| it.trim_start_matches("http://") != format!("localhost:{number}"));
+        let unreachable = format!("localhost:{number}");
+        addresses.retain(|address| address.trim_start_matches("http://") != unreachable);
     }
+
     Ok(addresses)
 }
 
+/// Formats the table of `covey ls`.
 pub(super) fn agent_table(agents: &[AgentView], names: &NodeNameTable, now: Wall) -> String {
     if agents.is_empty() {
         return "No agents yet. Start one: covey start adder --builtin counter\n\
                 To take over your stacks from Docker Compose: covey adopt"
             .to_owned();
     }
-    let row = |agent: &AgentView| {
-        vec![
+
+    let mut rows = Vec::new();
+    for agent in agents {
+        rows.push(vec![
             agent.id.to_string(),
             text::agent_state(agent).to_owned(),
-            agent.node.map_or_else(|| "-".to_owned(), |node| names.of(node)),
-            agent.pin.map_or_else(|| "-".to_owned(), |node| names.of(node)),
+            text::or_dash(agent.node.map(|node| names.of(node))),
+            text::or_dash(agent.pin.map(|node| names.of(node))),
             agent.restarts.to_string(),
-            agent.since.map_or_else(|| "-".to_owned(), |since| text::ago(now, since)),
+            text::or_dash(agent.since.map(|since| text::ago(now, since))),
             traffic::kind(agent),
-            traffic::figures(agent).into_iter().next().unwrap_or_else(|| "-".to_owned()),
-            agent.last_exit.as_ref().map_or_else(|| "-".to_owned(), |exit| exit.reason.to_string()),
-        ]
-    };
-    let rows: Vec<_> = agents.iter().map(row).collect();
+            text::or_dash(traffic::figures(agent).first()),
+            text::or_dash(agent.last_exit.as_ref().map(|exit| &exit.reason)),
+        ]);
+    }
+
     let header =
         ["NAME", "STATE", "NODE", "PINNED", ">RESTARTS", ">SINCE", "KIND", "TRAFFIC", "LAST EXIT"];
     table(&header, &rows)
@@ -304,19 +346,13 @@ pub(super) fn agent_table(agents: &[AgentView], names: &NodeNameTable, now: Wall
 
 /// Starts an agent and waits until it runs.
 async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
-    let mut spec = spec::from_args(args)?;
-    if let Some(keepers) = find_node::audience(client, &args.place.keepers).await? {
-        spec.placement.keepers = keepers;
-    }
-    spec::describe_files(&spec).iter().for_each(|line| out.note(line));
-    spec::container::describe_volumes(&spec).iter().for_each(|line| out.note(line));
-    spec::folders::send(client, out, &mut spec, &args.file).await?;
-    spec::store_large_files(client, &mut spec).await?;
+    let spec = prepare_spec(client, out, args).await?;
     let needs_trial = lacks_readiness_check(&spec);
     let agent_name = spec.name.clone();
     let is_on_lan = Port::is_any_on_lan(&spec.ports);
     let start_time =
         Duration::from_millis(spec.limits.start_ms) + REPLICA_MARGIN * (spec.replica_count() - 1);
+
     let pin = match &args.on {
         Some(text) => Some(find_node::member(client, text).await?),
         None => None,
@@ -325,42 +361,69 @@ async fn start(client: &Client, out: &Out, args: &StartArgs) -> CliResult<()> {
         print_placement(out, &client.request(&PreviewAgent { spec, pin }).await?);
         return Ok(());
     }
+
+    // Note what runs before the request, so that an old instance is not mistaken for the new one.
     let agents = client.request(&ListAgents {}).await?;
     let names: Vec<Name> = spec.instances().collect();
     let previous = |name: &Name| agents.iter().find(|agent| agent.id == *name);
     let old_version = update::version_to_replace(client, args, &agent_name).await;
+
     let stop_ms = names.iter().filter_map(previous).map(|agent| agent.stop_ms).max();
     let stop_time = Duration::from_millis(stop_ms.unwrap_or(0));
     let wait = args.wait.unwrap_or(START_MARGIN + start_time + stop_time);
-    let replace = Some(args.replace);
-    let wait_for_quorum_ms = Some(text::millis(args.wait_for_quorum));
+
     if let Some(folder) = &args.data.data_from {
         data::start(client, spec, pin, folder).await?;
         unprotected::print_uncopied(client, out, &agent_name).await?;
     } else {
-        let request = StartAgent { spec, pin, replace, wait_for_quorum_ms };
+        let request = StartAgent {
+            spec,
+            pin,
+            replace: Some(args.replace),
+            wait_for_quorum_ms: Some(text::millis(args.wait_for_quorum)),
+        };
         client.request_within(&request, RESPONSE_TIMEOUT + args.wait_for_quorum).await?;
     }
+
     if wait.is_zero() {
         out.done(&format!("starting {agent_name}"));
         return Ok(());
     }
+
     update::follow(client, out, &agent_name, old_version, args.wait).await?;
+
     let deadline = Instant::now() + wait;
     for name in &names {
         let remaining = deadline.saturating_duration_since(Instant::now());
         let outdated = previous(name).filter(|agent| update::needs_new_instance(agent, pin));
         let agent = wait_for(client, out, name, outdated, remaining, is_running).await?;
+
         // Only the first replica gets a trial, since all replicas run the same program.
         if needs_trial && names.first() == Some(name) {
             check_trial(client, &agent).await?;
         }
         print_started(client, out, &agent, names.len()).await?;
     }
+
     if is_on_lan {
         out.note(&format!("everybody on your network can open {agent_name}"));
     }
     Ok(())
+}
+
+/// Builds the specification from the arguments, and uploads its folders and large files.
+async fn prepare_spec(client: &Client, out: &Out, args: &StartArgs) -> CliResult<AgentSpec> {
+    let mut spec = spec::from_args(args)?;
+    if let Some(keepers) = find_node::audience(client, &args.place.keepers).await? {
+        spec.placement.keepers = keepers;
+    }
+
+    spec::describe_files(&spec).iter().for_each(|line| out.note(line));
+    spec::container::describe_volumes(&spec).iter().for_each(|line| out.note(line));
+
+    spec::folders::send(client, out, &mut spec, &args.file).await?;
+    spec::store_large_files(client, &mut spec).await?;
+    Ok(spec)
 }
 
 /// Prints the node and the addresses of an instance that runs.
@@ -376,6 +439,7 @@ async fn print_started(
     let reply = serde_json::json!({
         "name": agent.id, "node": node, "url": addresses.first(), "addresses": addresses,
     });
+
     if instance_count > 1 && out.json {
         out.json_line(&reply);
     } else {
@@ -389,23 +453,26 @@ async fn print_started(
 
 /// Returns `true` if an agent counts as running as soon as its process exists.
 fn lacks_readiness_check(spec: &AgentSpec) -> bool {
-    spec.ports.is_empty()
-        && !spec.reads_input()
-        && (matches!(spec.runtime, Runtime::Program(_))
-            || spec.runtime.standalone_service().is_some())
+    let is_program = matches!(spec.runtime, Runtime::Program(_));
+    let is_single_container = spec.runtime.standalone_service().is_some();
+    let can_signal_readiness = !spec.ports.is_empty() || spec.reads_input();
+
+    (is_program || is_single_container) && !can_signal_readiness
 }
 
 /// Fails if an agent that has begun to run crashes within [`TRIAL_TIME`].
 async fn check_trial(client: &Client, initial_view: &AgentView) -> CliResult<()> {
     tokio::time::sleep(TRIAL_TIME).await;
+
     let agents = client.request(&ListAgents {}).await?;
-    match agents.iter().find(|agent| agent.id == initial_view.id) {
-        Some(agent) if has_crashed(initial_view, agent) => {
-            let text = text::describe_exit(&agent.id, "crashing", agent.last_exit.as_ref());
-            Err(CliError::Failed(text))
-        }
-        Some(_) | None => Ok(()),
+    if let Some(agent) = agents.iter().find(|agent| agent.id == initial_view.id)
+        && has_crashed(initial_view, agent)
+    {
+        let message = text::describe_exit(&agent.id, "crashing", agent.last_exit.as_ref());
+        return Err(CliError::Failed(message));
     }
+
+    Ok(())
 }
 
 /// Returns `true` if an agent has ended unexpectedly between two of its views.
@@ -428,8 +495,11 @@ pub(super) async fn wait_for(
         let Some(agent) = agents.rows.get(name.as_str()) else {
             return ControlFlow::Continue(format!("{name} is not listed yet"));
         };
-        let instance = |agent: &AgentView| (agent.node, agent.since);
-        let is_new = before.is_none_or(|before| instance(before) != instance(agent));
+
+        // An instance is recognised by its node and its `since` time.
+        let is_new =
+            before.is_none_or(|before| before.node != agent.node || before.since != agent.since);
+
         match agent.phase {
             Some(_) if is_new && is_done(agent) => ControlFlow::Break(Ok(agent.clone())),
             Some(AgentPhase::Failed | AgentPhase::Finished) if is_new => {
@@ -444,50 +514,57 @@ pub(super) async fn wait_for(
             Some(_) => ControlFlow::Continue(format!("{name} is {}", text::agent_state(agent))),
         }
     };
+
     wait::until(client, out, &Topic::Agents, limit, check).await
 }
 
 /// Explains the placement of an agent, or of each replica of a service.
 async fn explain(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     let instances = instance_names(client, name).await?;
+
     for instance in &instances {
         let reply = client.request(&ExplainAgent { name: instance.clone() }).await?;
-        match (instances.len() > 1, out.json) {
-            (false, _) => print_placement(out, &reply),
-            (true, true) => out.json_line(&reply),
-            (true, false) => {
-                out.line(&format!("--- {instance} ---"));
-                print_placement(out, &reply);
-            }
+        if instances.len() == 1 {
+            print_placement(out, &reply);
+        } else if out.json {
+            out.json_line(&reply);
+        } else {
+            out.line(&format!("--- {instance} ---"));
+            print_placement(out, &reply);
         }
+
         data::describe(client, out, instance).await?;
     }
+
     Ok(())
 }
 
+/// Prints the reasons why an agent waits, if any, and then the table of the candidate nodes.
 fn print_placement(out: &Out, reply: &PlacementView) {
     out.result(reply, || {
-        let row = |candidate: &CandidateView| {
-            vec![
-                candidate.name.clone(),
-                if candidate.hosts { "here" } else { "-" }.to_owned(),
-                candidate.colocated_replicas.to_string(),
-                rating(candidate),
-                if candidate.excluded.is_empty() {
-                    "-".to_owned()
-                } else {
-                    candidate.excluded.join("; ")
-                },
-            ]
-        };
-        let rows: Vec<_> = reply.candidates.iter().map(row).collect();
-        let candidate_table = table(&["NODE", "AGENT", ">COPIES", ">SCORE", "EXCLUDED"], &rows);
-        let waiting = reply.waiting.iter().map(|reason| format!("{reason}\n"));
-        format!("{}{candidate_table}", waiting.collect::<String>())
+        let rows: Vec<_> = reply.candidates.iter().map(candidate_row).collect();
+
+        let mut lines: Vec<_> = reply.waiting.iter().map(ToString::to_string).collect();
+        lines.push(table(&["NODE", "AGENT", ">COPIES", ">SCORE", "EXCLUDED"], &rows));
+        lines.join("\n")
     });
 }
 
-/// Formats the placement criterion: the score, or the ask of the node.
+fn candidate_row(candidate: &CandidateView) -> Vec<String> {
+    let hosts = if candidate.hosts { "here" } else { "-" };
+    let excluded =
+        if candidate.excluded.is_empty() { "-".to_owned() } else { candidate.excluded.join("; ") };
+
+    vec![
+        candidate.name.clone(),
+        hosts.to_owned(),
+        candidate.colocated_replicas.to_string(),
+        rating(candidate),
+        excluded,
+    ]
+}
+
+/// Formats the placement criterion: the score of the node, or its asking price.
 fn rating(candidate: &CandidateView) -> String {
     match (candidate.score, candidate.ask) {
         (None, _) => "-".to_owned(),

@@ -1,4 +1,8 @@
 //! Formats join plans and archives, and replays archives.
+//!
+//! A node that joins another cluster leaves its own. The *join plan* tells people beforehand what
+//! happens to their agents and shared state. State that cannot move along is saved in an *archive*,
+//! and a *replay* restores its settings, counters, variables and decisions in the current cluster.
 
 use covey_node::{
     control::{GetArchive, ListArchives, ReplayArchive},
@@ -16,72 +20,92 @@ use super::{
 
 /// Returns `true` if joining affects more than the events of this node.
 pub(super) fn has_state(plan: &JoinPlan) -> bool {
-    plan.others > 0 || rows(plan).iter().any(|(_, listed, _)| listed.count > 0)
+    plan.others > 0 || rows(plan).iter().any(|row| row.items.count > 0)
 }
 
-/// Line of a join plan: the kind of items, their list, and what happens to them.
-type ArchiveTableRow<'a> = (&'static str, &'a Listed, &'static str);
+/// Line of a join plan, about one kind of items.
+struct PlanRow<'a> {
+    label: &'static str,
+    items: &'a Listed,
+    /// Effect of the join on the items.
+    outcome: &'static str,
+}
 
-fn rows(plan: &JoinPlan) -> [ArchiveTableRow<'_>; 10] {
+fn rows(plan: &JoinPlan) -> [PlanRow<'_>; 10] {
     const MOVES: &str = "move with this node";
     const STAYS: &str = "stay in the cluster";
     const ARCHIVED: &str = "are archived";
     const COPIED: &str = "are copied, so both clusters have them";
 
-    let own = |when_joining| if plan.others > 0 { COPIED } else { when_joining };
+    let (agents_outcome, secrets_outcome) = if plan.others > 0 {
+        (COPIED, COPIED)
+    } else {
+        (
+            "move with this node if it joins as an operator",
+            "are shared there if this node joins as an operator",
+        )
+    };
+
     [
-        ("Your agents", &plan.agents, own("move with this node if it joins as an operator")),
-        ("Your secrets", &plan.secrets, own("are shared there if this node joins as an operator")),
-        ("Local variables", &plan.locals, MOVES),
-        ("Agents of other users", &plan.foreign_agents, STAYS),
-        ("Settings", &plan.settings, ARCHIVED),
-        ("Locks, elections and semaphores", &plan.locks, ARCHIVED),
-        ("Barriers", &plan.barriers, ARCHIVED),
-        ("Counters", &plan.counters, ARCHIVED),
-        ("Variables", &plan.variables, ARCHIVED),
-        ("Decisions", &plan.decisions, ARCHIVED),
+        PlanRow { label: "Your agents", items: &plan.agents, outcome: agents_outcome },
+        PlanRow { label: "Your secrets", items: &plan.secrets, outcome: secrets_outcome },
+        PlanRow { label: "Local variables", items: &plan.locals, outcome: MOVES },
+        PlanRow { label: "Agents of other users", items: &plan.foreign_agents, outcome: STAYS },
+        PlanRow { label: "Settings", items: &plan.settings, outcome: ARCHIVED },
+        PlanRow { label: "Locks, elections and semaphores", items: &plan.locks, outcome: ARCHIVED },
+        PlanRow { label: "Barriers", items: &plan.barriers, outcome: ARCHIVED },
+        PlanRow { label: "Counters", items: &plan.counters, outcome: ARCHIVED },
+        PlanRow { label: "Variables", items: &plan.variables, outcome: ARCHIVED },
+        PlanRow { label: "Decisions", items: &plan.decisions, outcome: ARCHIVED },
     ]
 }
 
 /// Formats a join plan.
 pub(super) fn plan(plan: &JoinPlan) -> String {
     let mut lines = vec![format!("When this computer leaves the cluster {}:", plan.cluster_name)];
-    for (label, listed, outcome) in rows(plan).into_iter().filter(|(_, listed, _)| listed.count > 0)
-    {
-        let Listed { count, names } = listed;
+
+    for PlanRow { label, items, outcome } in rows(plan) {
+        let Listed { count, names } = items;
+        if *count == 0 {
+            continue;
+        }
+
         let has_more = usize::try_from(*count).is_ok_and(|count| count > names.len());
         let ellipsis = if has_more { ", …" } else { "" };
         lines.push(format!("  {label} ({count}) {outcome}: {}{ellipsis}", names.join(", ")));
     }
+
     lines.push(format!("  Events of this node ({}) move with it", plan.events));
     if plan.others > 0 {
         lines.push(format!("  Other members ({}) stay in the cluster", plan.others));
     } else {
-        lines.push(
-        "Existing names in the other cluster take precedence; conflicts are recorded as events."
-            .to_owned(),
-    );
+        let precedence = "Existing names in the other cluster take precedence; conflicts are \
+                          recorded as events.";
+        lines.push(precedence.to_owned());
     }
+
     lines.join("\n")
 }
 
 pub(super) async fn list(client: &Client, out: &Out) -> CliResult<()> {
     let archives = client.request(&ListArchives {}).await?;
+
     out.result(&archives, || {
         if archives.is_empty() {
             return "No archives.".to_owned();
         }
-        let row = |row: &ArchiveRow| {
-            let ArchiveRow { id, cluster_name, others, path } = row;
-            vec![
+
+        let mut rows = Vec::new();
+        for ArchiveRow { id, cluster_name, others, path } in &archives {
+            // The id of an archive is the time at which the node left the cluster.
+            rows.push(vec![
                 id.0.to_string(),
                 text::format_time(*id),
                 cluster_name.clone(),
                 others.to_string(),
                 path.clone(),
-            ]
-        };
-        let rows: Vec<_> = archives.iter().map(row).collect();
+            ]);
+        }
         table(&["ARCHIVE", "LEFT", "CLUSTER", ">OTHERS", "FILE"], &rows)
     });
     Ok(())
@@ -101,12 +125,14 @@ fn archive_text(archive: &Archive) -> String {
     if group.is_none() {
         lines.push("The cluster state could not be read.".to_owned());
     }
+
     let empty_group = ArchivedGroup::default();
     let rows = content_rows(archive, group.as_ref().unwrap_or(&empty_group));
     if !rows.is_empty() {
         lines.push(String::new());
         lines.push(table(&["KIND", "SCOPE", "NAME", "VALUE"], &rows));
     }
+
     lines.join("\n")
 }
 
@@ -114,49 +140,50 @@ fn join_or_none(names: &[String]) -> String {
     if names.is_empty() { "none".to_owned() } else { names.join(", ") }
 }
 
+/// Returns a table row for each archived item. `group` holds the items that Raft replicated.
 fn content_rows(archive: &Archive, group: &ArchivedGroup) -> Vec<Vec<String>> {
-    let row = |kind: &str, scope: ReplicationScope, name: String, value: &str| {
-        vec![kind.to_owned(), scope.to_string(), name, value.to_owned()]
-    };
-    let cluster_scope = ReplicationScope::Cluster;
-    let settings = group.settings.iter().map(|change| {
-        row(
-            "setting",
-            cluster_scope,
-            change.key.to_string(),
-            change.value.as_deref().unwrap_or_default(),
-        )
-    });
-    let locks = group.locks.iter().map(|lock| {
+    let cluster = ReplicationScope::Cluster;
+    let mut rows = Vec::new();
+
+    for setting in &group.settings {
+        let value = setting.value.as_deref().unwrap_or_default();
+        rows.push(content_row("setting", cluster, &setting.key, value));
+    }
+
+    for lock in &group.locks {
         let tokens: Vec<_> = lock.leases.iter().map(|lease| lease.token.to_string()).collect();
-        row("held", cluster_scope, lock.lock.to_string(), &format!("token {}", tokens.join(", ")))
-    });
-    let barriers = group.barriers.iter().map(|item| {
-        row(
-            "barrier",
-            cluster_scope,
-            item.name.to_string(),
-            &format!("{} of {}", item.arrived.len(), item.parties),
-        )
-    });
-    let counters = group.counters.iter().chain(&archive.state.counters);
-    let counters =
-        counters.map(|item| row("counter", item.scope, item.name.to_string(), &item.value));
-    let variables = group.variables.iter().chain(&archive.state.variables);
-    let variables = variables.map(|item| {
-        let value = item.value.as_deref().unwrap_or("concurrent writes");
-        row("variable", item.scope, item.name.to_string(), value)
-    });
-    let decisions = group.decisions.iter().map(|decision| {
-        row("decision", cluster_scope, decision.question.to_string(), &decision.value)
-    });
-    settings
-        .chain(locks)
-        .chain(barriers)
-        .chain(counters)
-        .chain(variables)
-        .chain(decisions)
-        .collect()
+        let value = format!("token {}", tokens.join(", "));
+        rows.push(content_row("held", cluster, &lock.lock, &value));
+    }
+
+    for barrier in &group.barriers {
+        let value = format!("{} of {}", barrier.arrived.len(), barrier.parties);
+        rows.push(content_row("barrier", cluster, &barrier.name, &value));
+    }
+
+    for counter in group.counters.iter().chain(&archive.state.counters) {
+        rows.push(content_row("counter", counter.scope, &counter.name, &counter.value));
+    }
+
+    for variable in group.variables.iter().chain(&archive.state.variables) {
+        let value = variable.value.as_deref().unwrap_or("concurrent writes");
+        rows.push(content_row("variable", variable.scope, &variable.name, value));
+    }
+
+    for decision in &group.decisions {
+        rows.push(content_row("decision", cluster, &decision.question, &decision.value));
+    }
+
+    rows
+}
+
+fn content_row(
+    kind: &str,
+    scope: ReplicationScope,
+    name: &impl ToString,
+    value: &str,
+) -> Vec<String> {
+    vec![kind.to_owned(), scope.to_string(), name.to_string(), value.to_owned()]
 }
 
 pub(super) async fn replay(client: &Client, out: &Out, id: u64) -> CliResult<()> {
@@ -171,23 +198,21 @@ fn replay_text(replayed: &Replayed) -> String {
         existing.len(),
         conflicts.len()
     )];
+
     if !conflicts.is_empty() {
-        let rows: Vec<_> = conflicts
-            .iter()
-            .map(|conflict| {
-                let value =
-                    |value: &Option<String>| value.clone().unwrap_or_else(|| "–".to_owned());
-                vec![
-                    kind_name(conflict.kind).to_owned(),
-                    conflict.name.to_string(),
-                    value(&conflict.archived),
-                    value(&conflict.existing),
-                    conflict.reason.clone(),
-                ]
-            })
-            .collect();
+        let mut rows = Vec::new();
+        for conflict in conflicts {
+            rows.push(vec![
+                kind_name(conflict.kind).to_owned(),
+                conflict.name.to_string(),
+                conflict.archived.as_deref().unwrap_or("–").to_owned(),
+                conflict.existing.as_deref().unwrap_or("–").to_owned(),
+                conflict.reason.clone(),
+            ]);
+        }
         lines.push(table(&["CONFLICT", "NAME", "ARCHIVED", "CURRENT", "REASON"], &rows));
     }
+
     lines.join("\n")
 }
 

@@ -1,4 +1,9 @@
 //! Arguments of the command line; their doc comments are the help texts.
+//!
+//! This file has the top-level commands, and the submodules have the arguments of each *noun*
+//! (`covey job`) with its *verbs* (`covey job ls`). `NodeSelector` decides which node on this
+//! computer a command addresses: the node of a profile, of a data folder, or of the headless
+//! package.
 
 use std::{
     env,
@@ -141,13 +146,18 @@ pub(super) struct NodeSelector {
 impl NodeSelector {
     /// Returns the options for a command that writes to the data folder itself.
     pub(super) fn options(&self) -> CliResult<StartOptions> {
-        if self.selects_package() { Err(package::refusal()) } else { Ok(self.own_options()?) }
+        if self.selects_package() {
+            return Err(package::refusal());
+        }
+        Ok(self.own_options()?)
     }
 
+    /// Returns the options of the selected folder or profile, disregarding the headless package.
     fn own_options(&self) -> Result<StartOptions, OptionsError> {
         if let Some(folder) = self.stated_folder() {
             return StartOptions::in_folder(folder);
         }
+
         let profile = self.stated_profile();
         StartOptions::for_profile(profile.as_deref().unwrap_or(StartOptions::DEFAULT_PROFILE))
     }
@@ -162,25 +172,33 @@ impl NodeSelector {
 
     /// Returns the selected profile; `None` if a data folder is selected instead.
     pub(super) fn profile_name(&self) -> Option<String> {
-        let default = || StartOptions::DEFAULT_PROFILE.to_owned();
-        self.stated_folder().is_none().then(|| self.stated_profile().unwrap_or_else(default))
+        if self.stated_folder().is_some() {
+            return None;
+        }
+        Some(self.stated_profile().unwrap_or_else(|| StartOptions::DEFAULT_PROFILE.to_owned()))
     }
 
     /// Returns `true` if commands go to the node of the headless package.
     pub(super) fn selects_package(&self) -> bool {
-        self.stated_folder().is_none()
-            && self.stated_profile().is_none()
-            && package::is_enabled()
-            && match self.own_options() {
-                Ok(options) => package::replaces(&options.data_dir),
-                Err(error) => matches!(error, OptionsError::NoHome),
-            }
+        let is_node_stated = self.stated_folder().is_some() || self.stated_profile().is_some();
+        if is_node_stated || !package::is_enabled() {
+            return false;
+        }
+
+        match self.own_options() {
+            Ok(options) => package::replaces(&options.data_dir),
+            Err(error) => matches!(error, OptionsError::NoHome),
+        }
     }
 
     /// Returns the data folder from `--data`, or else `env_folder` from the environment.
     /// `--profile` takes precedence over `env_folder`.
     pub(super) fn folder(&self, env_folder: Option<PathBuf>) -> Option<PathBuf> {
-        self.data.clone().or_else(|| env_folder.filter(|_| self.profile.is_none()))
+        match &self.data {
+            Some(folder) => Some(folder.clone()),
+            None if self.profile.is_some() => None,
+            None => env_folder,
+        }
     }
 
     pub(super) fn data_folder(&self) -> CliResult<PathBuf> {
@@ -194,16 +212,19 @@ impl NodeSelector {
     /// Returns a client of the node, which must be running. In an agent or job of that node, the
     /// client has the rights of this program.
     pub(super) fn client(&self) -> CliResult<Client> {
-        let home = env::var_os(HostConfig::HOME_VARIABLE).map(PathBuf::from);
-        match home.zip(env::var(HostConfig::TOKEN_VARIABLE).ok()) {
-            Some((home, token)) if self.selects(&home) => Client::of_program(&home, token),
-            Some(_) | None => Client::find(&self.data_folder()?),
+        if let Some(home) = env::var_os(HostConfig::HOME_VARIABLE).map(PathBuf::from)
+            && let Ok(token) = env::var(HostConfig::TOKEN_VARIABLE)
+            && self.selects(&home)
+        {
+            return Client::of_program(&home, token);
         }
+
+        Client::find(&self.data_folder()?)
     }
 
-    /// Returns `true` if the selected data folder is `home`, the folder in the environment. A
-    /// program may be unable to read the settings in that folder.
+    /// Returns `true` if the selected data folder is `home`, the folder in the environment.
     fn selects(&self, home: &Path) -> bool {
+        // `data_folder` comes last because it reads the settings, which a program may be unable to.
         let folder = self.folder(Some(home.to_owned())).or_else(|| self.data_folder().ok());
         folder.is_some_and(|folder| folder.canonicalize().ok() == home.canonicalize().ok())
     }
@@ -483,13 +504,16 @@ pub(super) enum Shell {
 
 /// Adds the [`SYNONYMS`] as aliases to the verbs of `noun`, at every depth.
 fn with_synonyms(noun: Command) -> Command {
-    let is_unused = |word: &&str| noun.find_subcommand(word).is_none();
-    let unused_words: Vec<&str> =
-        SYNONYMS.iter().copied().flatten().copied().filter(is_unused).collect();
-    noun.mut_subcommands(|verb| {
-        let synonyms = SYNONYMS.iter().find(|words| words.contains(&verb.get_name()));
-        let synonyms = synonyms.copied().unwrap_or_default().iter().copied();
-        with_synonyms(verb.aliases(synonyms.filter(|word| unused_words.contains(word))))
+    // A word that already names a verb of this noun must not become an alias of another verb.
+    let mut unused_words: Vec<&str> = SYNONYMS.concat();
+    unused_words.retain(|word| noun.find_subcommand(word).is_none());
+
+    noun.mut_subcommands(|mut verb| {
+        if let Some(synonyms) = SYNONYMS.iter().find(|words| words.contains(&verb.get_name())) {
+            let aliases = synonyms.iter().copied().filter(|word| unused_words.contains(word));
+            verb = verb.aliases(aliases);
+        }
+        with_synonyms(verb)
     })
 }
 
@@ -497,7 +521,7 @@ fn with_synonyms(noun: Command) -> Command {
 fn pair(text: &str) -> Result<(String, String), String> {
     match text.split_once('=') {
         Some((key, value)) if !key.is_empty() => Ok((key.to_owned(), value.to_owned())),
-        Some(_) | None => Err("expected key=value".to_owned()),
+        _ => Err("expected key=value".to_owned()),
     }
 }
 

@@ -1,9 +1,13 @@
 //! Implements `covey assistant`.
+//!
+//! An *assistant* is an AI client that uses the MCP servers of the cluster. If it connects by HTTP,
+//! it needs a key, whose *scope* lists the servers and tools that it may use. Its calls are
+//! recorded as events.
 
 use covey_node::{
     control::{
-        AddAssistantKey, AssistantKeyView, EventQuery, EventView, ListAgents, ListAssistantKeys,
-        NewAssistantKey, ReplaceAssistantKey, RevokeAssistantKey,
+        AddAssistantKey, EventQuery, EventView, ListAgents, ListAssistantKeys, NewAssistantKey,
+        ReplaceAssistantKey, RevokeAssistantKey,
     },
     serve::mcp::{McpAccess, McpAdviser, McpScope},
 };
@@ -40,15 +44,19 @@ pub(super) async fn run(client: &Client, out: &Out, verb: AssistantVerb) -> CliR
 /// may be started later.
 pub(super) async fn scope_of(client: &Client, out: &Out, args: ScopeArgs) -> CliResult<McpScope> {
     let ScopeArgs { grants, all, covey, ask, search } = args;
+
     if !grants.is_empty() {
         let agents = client.request(&ListAgents {}).await?;
-        let exists = |name: &Name| {
-            agents.iter().any(|agent| agent.replica_of.as_ref().unwrap_or(&agent.id) == name)
-        };
-        for grant in grants.iter().filter(|grant| !exists(&grant.agent)) {
-            out.note(&format!("no agent is named {} yet", grant.agent));
+        for grant in &grants {
+            let exists = agents
+                .iter()
+                .any(|agent| *agent.replica_of.as_ref().unwrap_or(&agent.id) == grant.agent);
+            if !exists {
+                out.note(&format!("no agent is named {} yet", grant.agent));
+            }
         }
     }
+
     Ok(McpScope { grants, all_servers: all, covey: covey.unwrap_or_default(), search, ask })
 }
 
@@ -60,6 +68,7 @@ fn print_key(client: &Client, out: &Out, reply: &NewAssistantKey) -> CliResult<(
     Ok(())
 }
 
+/// Prints the newest `limit` calls of the assistant `name`, or of all assistants.
 async fn calls(client: &Client, out: &Out, name: Option<Name>, limit: u32) -> CliResult<()> {
     let mut query = EventQuery {
         kinds: Some(vec!["assistant_called".to_owned()]),
@@ -67,22 +76,22 @@ async fn calls(client: &Client, out: &Out, name: Option<Name>, limit: u32) -> Cl
         limit: Some(limit),
         ..EventQuery::default()
     };
-    // The text also matches the names of tools and agents.
-    let is_wanted = |call: &EventView| {
-        matches!(call.payload.base_kind(), EventKind::AssistantCalled { client: caller, .. }
-            if name.as_ref().is_none_or(|name| name == caller))
-    };
+
+    // The text search also matches the names of tools and agents. Each page is therefore filtered
+    // here, and several pages may be needed to reach the limit.
     let max_len = usize::try_from(limit).unwrap_or(usize::MAX);
     let mut events = Vec::<EventView>::new();
     loop {
         let page = client.request(&query).await?;
-        events.extend(page.events.into_iter().filter(is_wanted));
+        events.extend(page.events.into_iter().filter(|event| is_call_by(event, name.as_ref())));
+
         query.before = page.next;
         if query.before.is_none() || events.len() >= max_len {
             break;
         }
     }
     events.truncate(max_len);
+
     let names = node::names_for(client, out).await?;
     out.result(&events, || {
         let lines: Vec<_> = events.iter().map(|call| event::line(call, &names)).collect();
@@ -91,34 +100,57 @@ async fn calls(client: &Client, out: &Out, name: Option<Name>, limit: u32) -> Cl
     Ok(())
 }
 
+/// Whether an event records a call by `assistant`; `None` stands for any assistant.
+fn is_call_by(event: &EventView, assistant: Option<&Name>) -> bool {
+    let EventKind::AssistantCalled { client: caller, .. } = event.payload.base_kind() else {
+        return false;
+    };
+    assistant.is_none_or(|name| name == caller)
+}
+
 async fn list(client: &Client, out: &Out) -> CliResult<()> {
     let keys = client.request(&ListAssistantKeys {}).await?;
+
     out.result(&keys, || {
         if keys.is_empty() {
             return "No keys. Create one: covey assistant add NAME AGENT".to_owned();
         }
-        let row = |key: &AssistantKeyView| {
-            vec![key.name.to_string(), text::format_time(key.created), arguments_of(&key.scope)]
-        };
-        table(&["NAME", "CREATED", "TOOLS"], &keys.iter().map(row).collect::<Vec<_>>())
+
+        let mut rows = Vec::new();
+        for key in &keys {
+            rows.push(vec![
+                key.name.to_string(),
+                text::format_time(key.created),
+                arguments_of(&key.scope),
+            ]);
+        }
+        table(&["NAME", "CREATED", "TOOLS"], &rows)
     });
     Ok(())
 }
 
-/// Returns the arguments that state a scope.
+/// Formats a scope as the arguments of `covey assistant add` that would create it.
 fn arguments_of(scope: &McpScope) -> String {
-    let access = match scope.covey {
-        McpAccess::None => None,
-        McpAccess::Read => Some("--covey read"),
-        McpAccess::Change => Some("--covey change"),
-    };
-    let options = [
-        scope.all_servers.then_some("--all"),
-        access,
-        scope.ask.contains(&McpAdviser::Person).then_some("--ask person"),
-        scope.ask.contains(&McpAdviser::Models).then_some("--ask models"),
-        scope.search.then_some("--search"),
-    ];
-    let grants = scope.grants.iter().map(ToString::to_string);
-    grants.chain(options.into_iter().flatten().map(str::to_owned)).collect::<Vec<_>>().join(" ")
+    let mut arguments: Vec<String> = scope.grants.iter().map(ToString::to_string).collect();
+    if scope.all_servers {
+        arguments.push("--all".to_owned());
+    }
+
+    match scope.covey {
+        McpAccess::None => {}
+        McpAccess::Read => arguments.push("--covey read".to_owned()),
+        McpAccess::Change => arguments.push("--covey change".to_owned()),
+    }
+
+    if scope.ask.contains(&McpAdviser::Person) {
+        arguments.push("--ask person".to_owned());
+    }
+    if scope.ask.contains(&McpAdviser::Models) {
+        arguments.push("--ask models".to_owned());
+    }
+    if scope.search {
+        arguments.push("--search".to_owned());
+    }
+
+    arguments.join(" ")
 }

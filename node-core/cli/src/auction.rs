@@ -1,4 +1,8 @@
 //! Implements `covey auction`.
+//!
+//! Auctions sell a *lot* for credits, the unit of the cluster's ledger. Most commands are a single
+//! request. A sealed bid takes two steps: the bidder first commits to a hash of the amount and a
+//! random nonce, and reveals both after the bidding has ended.
 
 pub(super) mod ledger;
 pub(super) mod reservation;
@@ -66,10 +70,12 @@ pub(super) async fn run(client: &Client, out: &Out, verb: AuctionVerb) -> CliRes
 
 async fn create(client: &Client, out: &Out, args: CreateArgs) -> CliResult<()> {
     let CreateArgs { kind, lot, duration, set, capability, bidder, solicit } = args;
+
     let mut bidders = Vec::new();
     for account in bidder {
         bidders.push(resolve_account(client, account).await?);
     }
+
     let request = CreateAuction {
         kind,
         lot,
@@ -96,6 +102,7 @@ async fn seal(
     let account = Account::Owner(status.node);
     let request = GetStatement { account: account.clone(), limit: Some(0), stale: false };
     let balance = client.request(&request).await?.balance;
+
     // Check the balance now: the node may not learn the amount until the bid is revealed, and a bid
     // that the bidder cannot pay forfeits the deposit.
     if amount.signed() > balance {
@@ -103,6 +110,7 @@ async fn seal(
             "you have {balance} credits, and the bid is {amount}"
         )));
     }
+
     let nonce = entropy::bytes::<32>().map_err(|error| CliError::Failed(error.to_string()))?;
     let bid_hash = commitment(auction, &account, amount, &nonce);
     let opening = if by_hand {
@@ -112,6 +120,7 @@ async fn seal(
     } else {
         Some(BidOpening { amount, nonce: hex(&nonce) })
     };
+
     let request = CommitBid { auction, commitment: hex(&bid_hash), opening, key: None };
     client.show(out, &request, |bid| format_bid_outcome(bid.outcome)).await
 }

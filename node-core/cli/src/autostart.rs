@@ -1,7 +1,8 @@
 //! Implements `covey service`: a headless node that the operating system starts.
 //!
 //! The node runs as the user who installs the service, with the data folder of a profile, so all
-//! other commands find it as they find any node. The code for every system compiles on every system.
+//! other commands find it as they find any node. Each operating system has its own `Launcher`, and
+//! all launchers compile on every system.
 
 mod launchd;
 mod systemd;
@@ -40,6 +41,7 @@ struct Service {
     profile: String,
     /// Absolute path of `covey`.
     program: String,
+    /// Environment of the service: the `KEPT_VARIABLES` that are set, with their values.
     variables: Vec<(&'static str, String)>,
 }
 
@@ -47,9 +49,14 @@ struct Service {
 trait Launcher {
     /// Returns the trigger of the service; `None` unless it is installed and enabled.
     fn trigger(&self) -> Option<Trigger>;
+
     /// Installs the service, or replaces its definition.
     fn install(&self, out: &Out) -> CliResult<()>;
+
+    /// Starts the installed service, without waiting for the node.
     fn start(&self) -> CliResult<()>;
+
+    /// Removes the service, and leaves the data folder alone.
     fn uninstall(&self) -> CliResult<()>;
 }
 
@@ -71,9 +78,11 @@ struct ServiceStatus {
 
 /// Executes a verb of `covey service`.
 pub(super) async fn run(selector: &NodeSelector, out: &Out, verb: ServiceVerb) -> CliResult<()> {
+    // The headless package brings its own service, which starts with the computer.
     if matches!(verb, ServiceVerb::Status) && selector.selects_package() {
         return report(out, Some(Trigger::Boot), selector.data_folder()?).await;
     }
+
     let profile = selector.profile_name().ok_or_else(|| {
         CliError::Usage("a service runs a profile: use neither --data nor COVEY_HOME".to_owned())
     })?;
@@ -81,10 +90,13 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, verb: ServiceVerb) -
     let launcher = Service::of(profile)?.launcher()?;
     let is_installed = launcher.trigger().is_some();
     let holder = Holder::find(&folder);
+
     match verb {
         ServiceVerb::Status => {}
         ServiceVerb::Install => {
-            check_installable(holder.filter(|_| !is_installed))?;
+            // If the service is installed already, a running node counts as the service's own.
+            let other_node = if is_installed { None } else { holder };
+            check_installable(other_node)?;
             launcher.install(out)?;
             start(&*launcher, &folder).await?;
         }
@@ -102,21 +114,25 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, verb: ServiceVerb) -
             return Ok(());
         }
     }
+
     report(out, launcher.trigger(), folder).await
 }
 
-/// Refuses a service of root, and one whose data folder `other_node` holds.
+/// Refuses to install the service as root, or while `other_node` uses the data folder.
 fn check_installable(other_node: Option<Holder>) -> CliResult<()> {
     #[cfg(unix)]
     if rustix::process::geteuid().is_root() {
         let text = "the agents of the cluster would run as root: run this as an ordinary user";
         return Err(CliError::Failed(text.to_owned()));
     }
-    other_node.map_or(Ok(()), |holder| {
-        Err(CliError::Failed(format!(
+
+    if let Some(holder) = other_node {
+        return Err(CliError::Failed(format!(
             "the node already runs as {holder}: stop it first, with `covey node stop`"
-        )))
-    })
+        )));
+    }
+
+    Ok(())
 }
 
 /// Starts the node unless it runs, and waits for its first answer.
@@ -124,6 +140,7 @@ async fn start(launcher: &dyn Launcher, folder: &Path) -> CliResult<()> {
     if Holder::find(folder).is_none() {
         launcher.start()?;
     }
+
     let first_answer = async {
         while !is_running(folder).await {
             sleep(START_POLL_INTERVAL).await;
@@ -143,6 +160,7 @@ async fn is_running(folder: &Path) -> bool {
 /// Prints the status, and fails unless the service is installed and the node runs.
 async fn report(out: &Out, starts_at: Option<Trigger>, data_folder: PathBuf) -> CliResult<()> {
     let status = ServiceStatus { starts_at, running: is_running(&data_folder).await, data_folder };
+
     out.result(&status, || {
         let service = match starts_at {
             Some(Trigger::Boot) => "starts with the computer",
@@ -152,6 +170,7 @@ async fn report(out: &Out, starts_at: Option<Trigger>, data_folder: PathBuf) -> 
         let node = if status.running { "running" } else { "not running" };
         format!("service  {service}\nnode     {node}\ndata     {}", status.data_folder.display())
     });
+
     if starts_at.is_some() && status.running { Ok(()) } else { Err(CliError::UNHEALTHY) }
 }
 
@@ -163,14 +182,20 @@ impl Service {
             .into_os_string()
             .into_string()
             .map_err(|_| CliError::Failed("the path of this program is not UTF-8".to_owned()))?;
-        let with_value = |name: &'static str| Some((name, env::var(name).ok()?));
-        let variables = KEPT_VARIABLES.into_iter().filter_map(with_value).collect();
+
+        let mut variables = Vec::new();
+        for name in KEPT_VARIABLES {
+            if let Ok(value) = env::var(name) {
+                variables.push((name, value));
+            }
+        }
+
         Ok(Self { profile, program, variables })
     }
 
     fn launcher(self) -> CliResult<Box<dyn Launcher>> {
         if cfg!(windows) {
-            Ok(Box::new(windows::LoginEntry(self)))
+            Ok(Box::new(windows::LoginEntry { service: self }))
         } else if cfg!(target_os = "macos") {
             Ok(Box::new(launchd::Daemon::of(self)?))
         } else {
@@ -197,8 +222,12 @@ fn run_tool(program: &str, arguments: &[&str]) -> CliResult<String> {
     let failure = |cause: &str| {
         CliError::Failed(format!("`{program} {}` failed: {}", arguments.join(" "), cause.trim()))
     };
-    let output = Command::new(program).args(arguments).output();
-    let output = output.map_err(|error| failure(&error.to_string()))?;
+
+    let output = Command::new(program)
+        .args(arguments)
+        .output()
+        .map_err(|error| failure(&error.to_string()))?;
+
     if output.status.success() {
         Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
     } else {

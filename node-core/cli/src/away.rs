@@ -1,10 +1,12 @@
-//! Asks for confirmation before a portable computer that is away changes an agent that may run in
-//! its home network.
+//! Asks for confirmation before a computer that is away changes an agent that it cannot see.
+//!
+//! A portable computer is *away* while it is in a foreign network. From there, an agent that runs
+//! well at home looks as if it ran nowhere.
 
 use std::slice;
 
 use covey_node::control::{GetStatus, ListAgents, ListNodes};
-use covey_node_logic::node::{NodeState, NodeView};
+use covey_node_logic::node::NodeState;
 use covey_types::Name;
 
 use super::{CliError, CliResult, args::EverydayVerb, client::Client, out::Out};
@@ -37,21 +39,30 @@ pub(super) async fn confirm(client: &Client, out: &Out, name: &Name) -> CliResul
     if !client.request(&GetStatus {}).await?.away {
         return Ok(());
     }
+
     let nodes = client.request(&ListNodes {}).await?;
-    let is_up = |node: &NodeView| node.state == NodeState::Alive;
-    let sees_every_member = nodes.iter().all(is_up);
-    let sees_a_member_at_home = nodes.iter().any(|node| is_up(node) && !node.away);
+    let sees_every_member = nodes.iter().all(|node| node.state == NodeState::Alive);
+    let sees_a_member_at_home =
+        nodes.iter().any(|node| node.state == NodeState::Alive && !node.away);
     let is_cut_off = !sees_every_member && !sees_a_member_at_home;
-    let is_on_no_node = client.request(&ListAgents {}).await?.iter().any(|agent| {
-        agent.node.is_none() && (agent.id == *name || agent.replica_of.as_ref() == Some(name))
+
+    let agents = client.request(&ListAgents {}).await?;
+    let is_on_no_node = agents.iter().any(|agent| {
+        let has_name = agent.id == *name || agent.replica_of.as_ref() == Some(name);
+        has_name && agent.node.is_none()
     });
     let may_run_at_home = is_cut_off && is_on_no_node;
+    if !may_run_at_home {
+        return Ok(());
+    }
+
     let question = format!(
         "This computer is away and cannot see {name}, which may run at home. The change takes \
          effect there when this computer is back. Continue?"
     );
-    if may_run_at_home && !out.confirm(&question) {
+    if !out.confirm(&question) {
         return Err(CliError::Failed(format!("{name} is unchanged")));
     }
+
     Ok(())
 }

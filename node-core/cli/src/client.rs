@@ -1,4 +1,9 @@
 //! Client of a running node's control endpoint.
+//!
+//! Commands reach the node on this computer over HTTP, and subscribe to topics over a WebSocket.
+//! The address and the access token come from `control.json` in the node's data folder. Before the
+//! client sends that token, the node must prove that it knows the token too, because another
+//! program may have taken over the port.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -55,9 +60,11 @@ pub(super) type UploadArchive = Builder<SyncIoBridge<DuplexStream>>;
 #[derive(Debug)]
 pub(super) struct Client {
     endpoint: Endpoint,
+    /// Path of the data folder, for error messages.
     folder: String,
     /// Process that holds the lock of the data folder; `None` in a program of the node.
     holder: Option<Holder>,
+    /// Tasks that drive the open HTTP connections.
     connections: TaskSet,
 }
 
@@ -83,6 +90,7 @@ impl Client {
     pub(super) fn find(data: &Path) -> CliResult<Self> {
         let folder = data.display().to_string();
         let Some(holder) = Holder::find(data) else { return Err(stopped_node_error(folder)) };
+
         match Endpoint::find(data) {
             Ok(Some(endpoint)) => {
                 Ok(Self { endpoint, folder, holder: Some(holder), connections: TaskSet::default() })
@@ -111,6 +119,7 @@ impl Client {
                 Err(_) => thread::sleep(RETRY_INTERVAL),
             }
         };
+
         let endpoint = Endpoint { url, token, pid: 0 };
         Ok(Self { endpoint, folder, holder: None, connections: TaskSet::default() })
     }
@@ -168,15 +177,13 @@ impl Client {
 
     /// Sends a request to an address below `/api`, with the timeout `limit`.
     async fn post(&self, path: &str, arguments: &Value, limit: Duration) -> CliResult<Value> {
-        let timeout_error = |_| CliError::TimedOut("the node did not answer in time".to_owned());
         let body = Body::from(arguments.to_string());
         timeout(limit, self.post_body(path, "application/json", body))
             .await
-            .map_err(timeout_error)?
+            .map_err(|_| timeout_error())?
     }
 
-    /// Uploads the files that `add` appends to an archive to the node's content store. `add` may
-    /// block.
+    /// Uploads files to the node's content store. `add` appends them to an archive, and may block.
     pub(super) async fn store_files(
         &self,
         add: impl FnOnce(&mut UploadArchive) -> io::Result<()> + Send + 'static,
@@ -186,6 +193,7 @@ impl Client {
             add(&mut archive)?;
             archive.into_inner()?.flush()
         });
+
         let response = self.post_body("content/tree", "application/x-tar", body).await?;
         serde_json::from_value(response).map_err(CliError::malformed)
     }
@@ -196,10 +204,13 @@ impl Client {
             self.send(Method::GET, path, "application/x-tar", Body::empty()).await?;
         let body = response.into_body().into_data_stream().map_err(io::Error::other);
         let files = SyncIoBridge::new(StreamReader::new(body));
+
         let folder = folder.to_owned();
-        let unpack_task = spawn_blocking(move || unpack(files, &folder));
-        let write_error = |source| CliError::Io { what: "write the files", source };
-        unpack_task.await.map_err(io::Error::other).flatten().map_err(write_error)
+        let result = match spawn_blocking(move || unpack(files, &folder)).await {
+            Ok(result) => result,
+            Err(join_error) => Err(io::Error::other(join_error)),
+        };
+        result.map_err(|source| CliError::Io { what: "write the files", source })
     }
 
     /// Posts `body` to `path` below `/api`, without a timeout, and parses the response as JSON.
@@ -227,13 +238,16 @@ impl Client {
             .header(CONTENT_TYPE, media_type)
             .body(body)
             .map_err(CliError::malformed)?;
+
         let response =
             sender.send_request(request).await.map_err(|error| self.lost_response_error(&error))?;
         if response.status() == StatusCode::OK {
             return Ok((response, sender));
         }
-        let api_error = serde_json::from_slice::<ApiError>(&read_body(response.into_body()).await?);
-        Err(api_error.map_or_else(CliError::malformed, CliError::from))
+
+        let error_body = read_body(response.into_body()).await?;
+        let refusal: ApiError = serde_json::from_slice(&error_body).map_err(CliError::malformed)?;
+        Err(refusal.into())
     }
 
     /// Subscribes to a topic.
@@ -242,8 +256,8 @@ impl Client {
         let request = serde_json::json!({
             "subscribe": { "id": 1, "topic": topic.name(), "params": topic.params() }
         });
-        let result = socket.send(Message::text(request.to_string())).await;
-        result.map_err(|_lost| CliError::Lost)?;
+        socket.send(Message::text(request.to_string())).await.map_err(|_| CliError::Lost)?;
+
         Ok(Feed { socket, frames: VecDeque::new() })
     }
 
@@ -251,17 +265,23 @@ impl Client {
     pub(super) async fn socket(&self, path: &str) -> CliResult<WebSocketStream<TcpStream>> {
         // The first connection serves only to verify the node's identity.
         let (authority, _connection) = self.connect().await?;
+
         let stream = TcpStream::connect(authority).await.map_err(|_| self.no_node_error())?;
         // Disable Nagle's algorithm, which delays short messages until the previous one is
         // acknowledged.
         stream.set_nodelay(true).map_err(|source| CliError::Io { what: "connect", source })?;
+
+        // The node expects the access token in the list of subprotocols.
         let address = format!("ws://{authority}/api/{path}");
         let mut request = address.into_client_request().map_err(CliError::malformed)?;
-        let protocols = format!("covey, {}", self.endpoint.token);
-        let protocols = protocols.parse::<HeaderValue>().map_err(CliError::malformed)?;
+        let protocols = format!("covey, {}", self.endpoint.token)
+            .parse::<HeaderValue>()
+            .map_err(CliError::malformed)?;
         request.headers_mut().insert(SEC_WEBSOCKET_PROTOCOL, protocols);
-        let handshake = tokio_tungstenite::client_async(request, stream).await;
-        Ok(handshake.map_err(handshake_error)?.0)
+
+        let (socket, _response) =
+            tokio_tungstenite::client_async(request, stream).await.map_err(handshake_error)?;
+        Ok(socket)
     }
 
     /// Returns the address of an agent at this node's port.
@@ -276,7 +296,7 @@ impl Client {
         Ok(format!("http://localhost:{port}/mcp"))
     }
 
-    /// Returns the address of the panel, with the access token, after verifying the node's identity.
+    /// Verifies the node's identity, and returns the address of the panel with the access token.
     pub(super) async fn panel_url(&self) -> CliResult<String> {
         // Connecting verifies the identity; the connection itself is not needed.
         drop(self.connect().await?);
@@ -288,8 +308,9 @@ impl Client {
     /// Other users can read the arguments of a process, so the address must not contain the access
     /// token.
     pub(super) async fn login_url(&self) -> CliResult<String> {
-        let code = entropy::bytes::<32>().map_err(|error| CliError::Failed(error.to_string()))?;
-        let code = hex(&code);
+        let random = entropy::bytes::<32>().map_err(|error| CliError::Failed(error.to_string()))?;
+        let code = hex(&random);
+
         self.post(&format!("login/{code}"), &Value::Null, RESPONSE_TIMEOUT).await?;
         Ok(format!("{}/login/{code}", self.endpoint.url))
     }
@@ -299,10 +320,12 @@ impl Client {
     async fn connect(&self) -> CliResult<(&str, Sender)> {
         let authority =
             self.endpoint.url.strip_prefix("http://").ok_or(CliError::MalformedResponse(None))?;
-        let timeout_error = |_| CliError::TimedOut("the node did not answer in time".to_owned());
-        let sender =
-            timeout(PROOF_TIMEOUT, self.verify_identity(authority)).await.map_err(timeout_error)?;
-        Ok((authority, sender.ok_or_else(|| self.no_node_error())?))
+
+        match timeout(PROOF_TIMEOUT, self.verify_identity(authority)).await {
+            Ok(Some(sender)) => Ok((authority, sender)),
+            Ok(None) => Err(self.no_node_error()),
+            Err(_) => Err(timeout_error()),
+        }
     }
 
     /// Verifies that the peer knows the token; returns `None` if the proof fails.
@@ -310,23 +333,31 @@ impl Client {
         let token = Token::read(&self.endpoint.token)?;
         let nonce = entropy::bytes().ok()?;
         let port = authority.rsplit(':').next()?.parse().ok()?;
+
         let stream = TcpStream::connect(authority).await.ok()?;
         let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.ok()?;
+
         // The result can be ignored: if the connection fails, the requests on it fail too.
         self.connections.spawn(async move {
             let _result = connection.await;
         });
-        // The token of a program needs no protection here, because it ends with the node.
+
+        // The token of an agent or job needs no protection, because it expires when the node stops.
         if self.holder.is_none() {
             sender.ready().await.ok()?;
             return Some(sender);
         }
+
         let path = format!("/api/proof/{}", hex(&nonce));
         let request = hyper::Request::get(path).header(HOST, authority).body(Body::empty()).ok()?;
         let response = sender.send_request(request).await.ok()?;
         let body = Limited::new(response.into_body(), MAX_PROOF_LEN).collect().await.ok()?;
         sender.ready().await.ok()?;
-        (body.to_bytes() == token.proof(&nonce, port)).then_some(sender)
+
+        if body.to_bytes() != token.proof(&nonce, port) {
+            return None;
+        }
+        Some(sender)
     }
 
     fn no_node_error(&self) -> CliError {
@@ -340,9 +371,12 @@ impl Client {
     /// Returns the error for a request that got no response.
     fn lost_response_error(&self, error: &hyper::Error) -> CliError {
         tracing::debug!(%error, "connection to the node was lost");
+
+        // An `axum::Error` comes from the body of an upload, so the node is not at fault.
         if let Some(cause) = error.source().and_then(|cause| cause.downcast_ref::<axum::Error>()) {
             return CliError::Failed(format!("the files cannot be read: {cause}"));
         }
+
         // A cancelled request was never sent.
         if error.is_canceled() { self.no_node_error() } else { CliError::Lost }
     }
@@ -361,6 +395,10 @@ fn no_node_error(folder: String, holder: Holder) -> CliError {
     }
 }
 
+fn timeout_error() -> CliError {
+    CliError::TimedOut("the node did not answer in time".to_owned())
+}
+
 fn stopped_node_error(folder: String) -> CliError {
     CliError::NoNode { start_command: package::start_command(Path::new(&folder)), folder }
 }
@@ -373,6 +411,7 @@ fn handshake_error(error: tungstenite::Error) -> CliError {
     {
         return refusal.into();
     }
+
     let is_lost = matches!(
         error,
         tungstenite::Error::Io(_)
@@ -383,10 +422,11 @@ fn handshake_error(error: tungstenite::Error) -> CliError {
 
 /// Reads the whole body of a response.
 async fn read_body(body: Incoming) -> CliResult<Bytes> {
-    let to_cli_error = |error: Box<dyn std::error::Error + Send + Sync>| {
-        if error.is::<LengthLimitError>() { CliError::malformed(error) } else { CliError::Lost }
-    };
-    Ok(Limited::new(body, MAX_RESPONSE_LEN).collect().await.map_err(to_cli_error)?.to_bytes())
+    match Limited::new(body, MAX_RESPONSE_LEN).collect().await {
+        Ok(collected) => Ok(collected.to_bytes()),
+        Err(error) if error.is::<LengthLimitError>() => Err(CliError::malformed(error)),
+        Err(_) => Err(CliError::Lost),
+    }
 }
 
 /// Subscription to a topic.
@@ -404,10 +444,11 @@ impl Feed {
             if let Some(frame) = self.frames.pop_front() {
                 return Ok(Some(frame));
             }
+
             match self.socket.next().await {
                 Some(Ok(Message::Text(text))) => {
-                    let frames = serde_json::from_str(text.as_str());
-                    self.frames = frames.map_err(CliError::malformed)?;
+                    self.frames =
+                        serde_json::from_str(text.as_str()).map_err(CliError::malformed)?;
                 }
                 Some(Ok(Message::Ping(_) | Message::Pong(_))) => {}
                 Some(Ok(Message::Binary(_) | Message::Close(_) | Message::Frame(_)) | Err(_))
@@ -421,6 +462,7 @@ impl Feed {
         if out.closed() {
             return Ok(None);
         }
+
         match self.next().await? {
             Some(Frame::Snapshot(rows) | Frame::Patch(rows)) => Ok(Some(rows.rows)),
             Some(Frame::Error { error, .. }) => Err(error.into()),
@@ -432,7 +474,9 @@ impl Feed {
 /// Rows of a topic, as built from its frames.
 #[derive(Debug)]
 pub(super) struct TopicTable<T> {
+    /// Rows as JSON, to which the frames are applied.
     view: TopicView,
+    /// Parsed rows, by id.
     pub(super) rows: BTreeMap<String, T>,
 }
 
@@ -447,10 +491,13 @@ impl<T: DeserializeOwned> TopicTable<T> {
             FrameError::Remote(error) => CliError::from(*error),
             FrameError::NoId => CliError::MalformedResponse(None),
         })?;
-        let parse_row =
-            |(id, row): (&String, &Value)| T::deserialize(row).map(|row| (id.clone(), row));
-        let rows = self.view.0.iter().map(parse_row).collect::<Result<_, _>>();
-        self.rows = rows.map_err(CliError::malformed)?;
+
+        let mut rows = BTreeMap::new();
+        for (id, row) in &self.view.0 {
+            rows.insert(id.clone(), T::deserialize(row).map_err(CliError::malformed)?);
+        }
+
+        self.rows = rows;
         Ok(())
     }
 }
@@ -461,12 +508,14 @@ fn unpack(files: impl io::Read, folder: &Path) -> io::Result<()> {
     let folder = Dir::open_ambient_dir(folder, ambient_authority())?;
     let mut archive = Archive::new(files);
     let mut new_folders = Vec::new();
+
     for entry in archive.entries()? {
         let mut entry = entry?;
         let path = entry.path()?.into_owned();
         let kind = entry.header().entry_type();
         let mode = entry.header().mode()?;
         let target = entry.link_name()?.unwrap_or_default().into_owned();
+
         if kind.is_dir() {
             if !folder.exists(&path) {
                 folder.create_dir(&path)?;
@@ -484,12 +533,14 @@ fn unpack(files: impl io::Read, folder: &Path) -> io::Result<()> {
             let mut file =
                 folder.open_with(&path, options.write(true).create_new(true))?.into_std();
             io::copy(&mut entry, &mut file)?;
+
             let modified = UNIX_EPOCH.checked_add(Duration::from_secs(entry.header().mtime()?));
             file.set_modified(modified.unwrap_or(UNIX_EPOCH))?;
             #[cfg(unix)]
             set_mode(&folder, &path, mode)?;
         }
     }
+
     // Apply the modes of new folders last, innermost first, because a mode may forbid writing to
     // the folder.
     #[cfg(unix)]

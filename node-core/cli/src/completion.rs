@@ -1,7 +1,8 @@
 //! Completion in shells.
 //!
 //! The script of `covey completion` calls `covey` at each Tab, with the variable [`VARIABLE`] set.
-//! Arguments whose value is called `AGENT` or `NODE` are completed with names from the running node.
+//! Arguments whose value is called `AGENT` or `NODE` are completed with names from the running
+//! node.
 
 use std::{env, ffi::OsString, time::Duration};
 
@@ -34,10 +35,12 @@ pub(super) fn print_script(out: &Out, shell: Shell) -> CliResult<()> {
         Shell::Zsh => (&Zsh, ZSH_AUTOLOAD),
         Shell::Fish => (&Fish, ""),
     };
+
     let mut script = Vec::new();
     completer
         .write_registration(VARIABLE, "covey", "covey", "covey", &mut script)
         .map_err(|source| CliError::Io { what: "write the script", source })?;
+
     out.text(&format!("{}{suffix}", String::from_utf8_lossy(&script)));
     Ok(())
 }
@@ -48,38 +51,49 @@ pub(super) fn print_script(out: &Out, shell: Shell) -> CliResult<()> {
 pub(super) fn answer_shell() -> bool {
     let completion =
         CompleteEnv::with_factory(|| with_name_candidates(Covey::command())).var(VARIABLE);
+
     // An error message would garble the line that the user is typing.
     completion.try_complete(env::args_os(), env::current_dir().ok().as_deref()).unwrap_or(true)
 }
 
 /// Attaches the names of agents and computers to the arguments of `command`, at every depth.
 fn with_name_candidates(command: Command) -> Command {
-    let attach = |argument: Arg| {
-        let value_name = argument.get_value_names().and_then(|names| names.first());
-        match value_name.map(|name| name.as_str()) {
-            Some("AGENT") => argument.add(ArgValueCandidates::new(agents)),
-            Some("NODE") => argument.add(ArgValueCandidates::new(nodes)),
-            Some(_) | None => argument,
-        }
-    };
-    command.mut_args(attach).mut_subcommands(with_name_candidates)
+    command.mut_args(attach_candidates).mut_subcommands(with_name_candidates)
+}
+
+fn attach_candidates(argument: Arg) -> Arg {
+    let value_name = argument.get_value_names().and_then(|names| names.first());
+    match value_name.map(|name| name.as_str()) {
+        Some("AGENT") => argument.add(ArgValueCandidates::new(agents)),
+        Some("NODE") => argument.add(ArgValueCandidates::new(nodes)),
+        _ => argument,
+    }
 }
 
 /// Returns the names of all agents, and of the services whose replicas they are.
 fn agents() -> Vec<CompletionCandidate> {
-    let agents = request(&ListAgents {}).unwrap_or_default();
-    let names = agents.into_iter().flat_map(|agent| agent.replica_of.into_iter().chain([agent.id]));
-    candidates(names.map(|name| name.to_string()).collect())
+    let mut names = Vec::new();
+    for agent in request(&ListAgents {}).unwrap_or_default() {
+        if let Some(service) = &agent.replica_of {
+            names.push(service.to_string());
+        }
+        names.push(agent.id.to_string());
+    }
+
+    candidates(names)
 }
 
 /// Returns the names of all nodes; a name with special characters is replaced by the short id.
 fn nodes() -> Vec<CompletionCandidate> {
-    let nodes = request(&ListNodes {}).unwrap_or_default();
-    // Names come from other computers and are untrusted, and bash inserts a candidate without
-    // quotes.
-    let is_plain = |name: &str| name.chars().all(|c| c.is_alphanumeric() || "-_.".contains(c));
-    let name_or_id = |name: &str, id: String| if is_plain(name) { name.to_owned() } else { id };
-    candidates(nodes.iter().map(|node| name_or_id(&node.name, node.id.short())).collect())
+    let mut names = Vec::new();
+    for node in request(&ListNodes {}).unwrap_or_default() {
+        // Names come from other computers and are untrusted, and bash inserts a candidate without
+        // quotes.
+        let is_plain = node.name.chars().all(|c| c.is_alphanumeric() || "-_.".contains(c));
+        names.push(if is_plain { node.name } else { node.id.short() });
+    }
+
+    candidates(names)
 }
 
 fn candidates(mut names: Vec<String>) -> Vec<CompletionCandidate> {
@@ -94,6 +108,7 @@ fn request<R: CommandRequest>(request: &R) -> Option<R::Reply> {
         profile: option_value("--profile").and_then(|profile| profile.into_string().ok()),
         data: option_value("--data").map(Into::into),
     };
+
     let client = selector.client().ok()?;
     let runtime = Builder::new_current_thread().enable_all().build().ok()?;
     runtime.block_on(client.request_within(request, TIMEOUT)).ok()
@@ -104,11 +119,15 @@ fn option_value(option: &str) -> Option<OsString> {
     // Bash splits `--data=DIR` into three words.
     let mut words = env::args_os().filter(|word| word != "=");
     while let Some(word) = words.next() {
-        match word.to_str().and_then(|word| word.strip_prefix(option)) {
-            Some("") => return words.next(),
-            Some(rest) if rest.starts_with('=') => return rest.get(1..).map(OsString::from),
-            Some(_) | None => {}
+        let Some(rest) = word.to_str().and_then(|word| word.strip_prefix(option)) else { continue };
+
+        if rest.is_empty() {
+            return words.next();
+        }
+        if let Some(value) = rest.strip_prefix('=') {
+            return Some(OsString::from(value));
         }
     }
+
     None
 }

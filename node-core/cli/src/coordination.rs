@@ -1,4 +1,8 @@
 //! Implements `covey coordination`, and the commands for its primitives, such as `covey lock`.
+//!
+//! `covey coordination` shows the Raft group, and repairs it after voters or a store are lost. The
+//! primitives (locks, elections, semaphores, barriers, decisions, counters and variables) suit
+//! scripts: they print a bare value, such as a fencing token, and report failure by the exit code.
 
 mod lease;
 mod tables;
@@ -24,12 +28,16 @@ use super::{
     text,
 };
 
+/// Executes a subcommand of `covey coordination`; without one, shows the Raft group.
 pub(super) async fn run(
     client: &Client,
     out: &Out,
     verb: Option<CoordinationVerb>,
 ) -> CliResult<()> {
-    verb.as_ref().map_or(Ok(()), check_confirmed)?;
+    if let Some(verb) = &verb {
+        check_confirmed(verb)?;
+    }
+
     match verb {
         None => show(client, out).await,
         Some(CoordinationVerb::Recovery) => {
@@ -87,6 +95,7 @@ pub(super) fn check_confirmed(verb: &CoordinationVerb) -> CliResult<()> {
         | CoordinationVerb::Archive { .. }
         | CoordinationVerb::Replay { .. } => return Ok(()),
     };
+
     Err(CliError::Failed(format!("{loss}: confirm with --yes")))
 }
 
@@ -107,16 +116,19 @@ async fn barrier(client: &Client, out: &Out, verb: BarrierVerb) -> CliResult<()>
 }
 
 async fn break_barrier(client: &Client, out: &Out, barrier: Name) -> CliResult<()> {
-    let view = client.request(&GetCoordination {}).await?;
-    let barrier_view = view.barriers.iter().find(|view| view.name == barrier);
-    let Some(barrier_view) = barrier_view.filter(|view| view.generation > 0) else {
-        return Err(CliError::Failed(format!("no party waits at {barrier}")));
+    let coordination = client.request(&GetCoordination {}).await?;
+
+    // The generation of a barrier is 0 while no party waits.
+    let view = match coordination.barriers.iter().find(|view| view.name == barrier) {
+        Some(view) if view.generation > 0 => view,
+        _ => return Err(CliError::Failed(format!("no party waits at {barrier}"))),
     };
-    let parties = barrier_view.arrived.len();
-    let text = format!("broke the barrier for {parties} waiting parties");
-    client.change(out, &BreakBarrier { generation: barrier_view.generation, barrier }, &text).await
+
+    let confirmation = format!("broke the barrier for {} waiting parties", view.arrived.len());
+    client.change(out, &BreakBarrier { generation: view.generation, barrier }, &confirmation).await
 }
 
+/// Waits until all parties have arrived, and fails if the barrier breaks.
 async fn wait_at_barrier(
     client: &Client,
     out: &Out,
@@ -128,9 +140,12 @@ async fn wait_at_barrier(
     let wait_ms = text::millis(wait);
     let request = WaitAtBarrier { barrier: name.clone(), session, parties, wait_ms, key: None };
     let response = client.request_within(&request, wait.saturating_add(RESPONSE_TIMEOUT)).await?;
+
+    // With `--json`, the response is printed for a broken barrier too.
     if out.json {
         out.result(&response, String::new);
     }
+
     match response.outcome {
         BarrierOutcome::Opened => {
             if !out.json {
@@ -180,13 +195,10 @@ async fn decision(client: &Client, out: &Out, verb: DecisionVerb) -> CliResult<(
         DecisionVerb::Get { question, stale } => {
             let response =
                 client.request(&ReadDecision { question: question.clone(), stale }).await?;
-            let missing = || CliError::Failed(format!("{question} is not decided"));
-            print_or_fail(
-                out,
-                &response,
-                response.found.as_ref().map(|decision| decision.value.clone()),
-                missing,
-            )?;
+            let answer = response.found.as_ref().map(|decision| decision.value.clone());
+            print_or_fail(out, &response, answer, || {
+                CliError::Failed(format!("{question} is not decided"))
+            })?;
         }
         DecisionVerb::Reopen { question } => {
             client.change(out, &ReopenDecision { question }, "question reopened").await?;
@@ -203,9 +215,13 @@ fn print_or_fail<T: serde::Serialize>(
     value: Option<String>,
     missing_error: impl FnOnce() -> CliError,
 ) -> CliResult<()> {
-    let has_value = value.is_some();
-    if out.json || has_value {
-        out.result(response, || value.unwrap_or_default());
-    }
-    if has_value { Ok(()) } else { Err(missing_error()) }
+    let Some(value) = value else {
+        if out.json {
+            out.result(response, String::new);
+        }
+        return Err(missing_error());
+    };
+
+    out.result(response, || value);
+    Ok(())
 }

@@ -1,4 +1,8 @@
 //! Implements `covey data`: snapshots of the data folders of agents.
+//!
+//! The cluster takes snapshots of an agent's data folder, and keeps a history of them on several
+//! computers. These commands list, compare, restore and export the snapshots. The node reads and
+//! writes the files itself, so requests carry absolute paths, and may take a long time.
 
 pub(crate) mod edits;
 pub(crate) mod leftovers;
@@ -41,24 +45,9 @@ pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult
             let folder = absolute(&folder)?;
             download(client, out, &DownloadData { name, snapshot, path, folder }).await
         }
-        DataVerb::Put { name, folder } => {
-            let request = PutData { name: name.clone(), folder: absolute(&folder)? };
-            let text = |new_snapshot: &SnapshotView| {
-                format!("{name} has {} now; {HISTORY_NOTE}", files_and_size(new_snapshot))
-            };
-            show(client, out, &request, text).await?;
-            note_stopped_agent(client, out, &name).await?;
-            unprotected::print_uncopied(client, out, &name).await
-        }
+        DataVerb::Put { name, folder } => put(client, out, &name, &folder).await,
         DataVerb::Restore { name, snapshot, path } => {
-            unprotected::print(client, out, Some(&name)).await?;
-            let subject =
-                path.as_ref().map_or(name.to_string(), |path| format!("{path} of {name}"));
-            let text = |source: &SnapshotView| {
-                format!("restored {subject} from {}; {HISTORY_NOTE}", snapshot_label(source))
-            };
-            show(client, out, &RestoreData { name: name.clone(), snapshot, path }, text).await?;
-            note_stopped_agent(client, out, &name).await
+            restore(client, out, &RestoreData { name, snapshot, path }).await
         }
         DataVerb::Diff { name, from, to } => {
             let request = DiffData { name, from, to, limit: Some(MAX_LISTED_FILES) };
@@ -80,6 +69,35 @@ pub(super) async fn run(client: &Client, out: &Out, verb: DataVerb) -> CliResult
 /// End of the confirmation of a command that replaces files.
 const HISTORY_NOTE: &str = "the former files stay in the history";
 
+/// Replaces the files of an agent by a copy of `folder`.
+async fn put(client: &Client, out: &Out, name: &Name, folder: &Path) -> CliResult<()> {
+    let request = PutData { name: name.clone(), folder: absolute(folder)? };
+    let snapshot = client.request_within(&request, MAX_TIMEOUT).await?;
+    out.result(&snapshot, || {
+        format!("{name} has {} now; {HISTORY_NOTE}", files_and_size(&snapshot))
+    });
+
+    note_stopped_agent(client, out, name).await?;
+    unprotected::print_uncopied(client, out, name).await
+}
+
+/// Puts the files of a snapshot back, after naming the places that snapshots do not cover.
+async fn restore(client: &Client, out: &Out, request: &RestoreData) -> CliResult<()> {
+    let name = &request.name;
+    unprotected::print(client, out, Some(name)).await?;
+
+    let source = client.request_within(request, MAX_TIMEOUT).await?;
+    let subject = match &request.path {
+        Some(path) => format!("{path} of {name}"),
+        None => name.to_string(),
+    };
+    out.result(&source, || {
+        format!("restored {subject} from {}; {HISTORY_NOTE}", snapshot_label(&source))
+    });
+
+    note_stopped_agent(client, out, name).await
+}
+
 /// Tells people that a stopped agent has not begun to use its new files.
 async fn note_stopped_agent(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     let agents = client.request(&ListAgents {}).await?;
@@ -94,16 +112,22 @@ pub(super) async fn describe(client: &Client, out: &Out, name: &Name) -> CliResu
     if out.json {
         return Ok(());
     }
+
     let histories = client.request(&ListData {}).await?;
     let Some(data) = histories.iter().find(|data| data.name == *name && data.has_agent) else {
         return Ok(());
     };
+
     let names = node::names(client).await?;
     out.line(&format!("\n{}", tables::summary(data, &names, clock::wall())));
     edits::print_originals(client, out, name).await?;
-    let kinds = Some(vec!["data_restored".to_owned()]);
-    let agent = Some(name.clone());
-    let query = EventQuery { kinds, name: agent, ..EventQuery::default() };
+
+    // Mention the last time that the agent continued from a snapshot.
+    let query = EventQuery {
+        kinds: Some(vec!["data_restored".to_owned()]),
+        name: Some(name.clone()),
+        ..EventQuery::default()
+    };
     if let Some(event) = client.request(&query).await?.events.first()
         && let EventKind::DataRestored { node, age_ms, .. } = &event.payload
     {
@@ -115,6 +139,7 @@ pub(super) async fn describe(client: &Client, out: &Out, name: &Name) -> CliResu
             text::ago(Wall(*age_ms), Wall(0)),
         ));
     }
+
     Ok(())
 }
 
@@ -128,6 +153,7 @@ pub(super) async fn start(
     if spec.data.is_none() {
         return Err(CliError::Usage("`--data-from` needs `--keep-data`".to_owned()));
     }
+
     let request = StartWithData { spec, pin, folder: absolute(folder)? };
     client.request_within(&request, MAX_TIMEOUT).await
 }
@@ -136,12 +162,19 @@ pub(super) async fn start(
 fn absolute(folder: &Path) -> CliResult<String> {
     let usage_error =
         |reason| CliError::Usage(format!("the folder {}: {reason}", folder.display()));
+
     // A leading `~` is left for the node to expand. The panel shows command lines with the path in
     // quotes, where the shell does not expand it.
-    let path = if folder.starts_with("~") { Ok(folder.to_owned()) } else { path::absolute(folder) };
-    let path = path.map_err(|error| usage_error(error.to_string()))?;
-    let text = path.to_str().map(str::to_owned);
-    text.ok_or_else(|| usage_error("its own path is not UTF-8".to_owned()))
+    let path = if folder.starts_with("~") {
+        folder.to_owned()
+    } else {
+        path::absolute(folder).map_err(|error| usage_error(error.to_string()))?
+    };
+
+    match path.to_str() {
+        Some(text) => Ok(text.to_owned()),
+        None => Err(usage_error("its own path is not UTF-8".to_owned())),
+    }
 }
 
 /// Sends a request that may copy many files, with the maximum timeout, and prints the reply like
@@ -163,10 +196,12 @@ async fn list(client: &Client, out: &Out) -> CliResult<()> {
     unprotected::print(client, out, None).await
 }
 
+/// Lists the snapshots of an agent, followed by notes on the problems of its data.
 async fn history(client: &Client, out: &Out, name: Name) -> CliResult<()> {
     let history = client.request(&GetDataHistory { name }).await?;
     let names = node::names(client).await?;
     out.result(&history, || tables::snapshots(&history, &names));
+
     for node in &history.silent {
         out.note(&format!("no answer from {}: snapshots may be missing", names.of(*node)));
     }
@@ -178,6 +213,7 @@ async fn history(client: &Client, out: &Out, name: Name) -> CliResult<()> {
     Ok(())
 }
 
+/// Writes the files of a snapshot to a folder, and fails if any had to be left out.
 async fn download(client: &Client, out: &Out, request: &DownloadData) -> CliResult<()> {
     let result = client.request_within(request, MAX_TIMEOUT).await?;
     out.result(&result, || {
@@ -190,9 +226,11 @@ async fn download(client: &Client, out: &Out, request: &DownloadData) -> CliResu
             without(&result.unprotected)
         )
     });
+
     if result.left_out.total == 0 {
         return Ok(());
     }
+
     result.left_out.paths.iter().for_each(|path| out.note(&format!("left out: {path}")));
     Err(CliError::Failed(format!(
         "{} left out: damaged, or on no reachable computer; another snapshot may have them",
@@ -206,10 +244,12 @@ async fn accept_loss(client: &Client, out: &Out, name: Name) -> CliResult<()> {
     client.show(out, &request, |wait| tables::accepted_loss(&name, wait, &names)).await
 }
 
-/// Exports each agent, also after the failure of another.
+/// Exports the named agents, or all that have data. A failure of one does not stop the others.
 async fn export(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> CliResult<()> {
     let folder = absolute(folder)?;
     let histories = client.request(&ListData {}).await?;
+
+    // An export of all agents could be taken for a complete backup, so it reports what it lacks.
     let omissions = if names.is_empty() {
         Omissions::collect(client, &histories).await?
     } else {
@@ -252,38 +292,56 @@ async fn exported_names(
     requested_names: Vec<Name>,
 ) -> CliResult<Vec<Name>> {
     if requested_names.is_empty() {
-        let with_agent = histories.iter().filter(|data| data.has_agent);
-        let names: Vec<Name> = with_agent.map(|data| data.name.clone()).collect();
-        let no_data_error =
-            || CliError::Failed("no agent keeps data: nothing was exported".to_owned());
-        return Some(names).filter(|names| !names.is_empty()).ok_or_else(no_data_error);
+        let names: Vec<Name> =
+            histories.iter().filter(|data| data.has_agent).map(|data| data.name.clone()).collect();
+        if names.is_empty() {
+            return Err(CliError::Failed("no agent keeps data: nothing was exported".to_owned()));
+        }
+        return Ok(names);
     }
+
     let agents = client.request(&ListAgents {}).await?;
-    let expand_replicas = |name: Name| {
-        let replicas = agents.iter().filter(|agent| agent.replica_of.as_ref() == Some(&name));
-        let replicas: Vec<Name> = replicas.map(|agent| agent.id.clone()).collect();
-        if replicas.is_empty() { vec![name] } else { replicas }
-    };
-    Ok(requested_names.into_iter().flat_map(expand_replicas).collect())
+    let mut names = Vec::new();
+    for name in requested_names {
+        let replicas: Vec<Name> = agents
+            .iter()
+            .filter(|agent| agent.replica_of.as_ref() == Some(&name))
+            .map(|agent| agent.id.clone())
+            .collect();
+
+        if replicas.is_empty() {
+            names.push(name);
+        } else {
+            names.extend(replicas);
+        }
+    }
+
+    Ok(names)
 }
 
+/// Starts the named agents of an export, or all of them, with their data.
 async fn import(client: &Client, out: &Out, folder: &Path, names: Vec<Name>) -> CliResult<()> {
-    let names = Some(names).filter(|names| !names.is_empty());
+    let names = if names.is_empty() { None } else { Some(names) };
     let request = ImportData { folder: absolute(folder)?, names };
     let imported_agents = client.request_within(&request, MAX_TIMEOUT).await?;
+
     out.result(&imported_agents, || {
-        let lines = imported_agents.iter().map(|agent| {
-            let (time, lack) = (text::format_time(agent.taken), without(&agent.unprotected));
-            format!("starting {} with its data of {time}{lack}", agent.name)
-        });
-        lines.collect::<Vec<_>>().join("\n")
+        let mut lines = Vec::new();
+        for agent in &imported_agents {
+            let time = text::format_time(agent.taken);
+            let missing = without(&agent.unprotected);
+            lines.push(format!("starting {} with its data of {time}{missing}", agent.name));
+        }
+        lines.join("\n")
     });
+
     for agent in &imported_agents {
         agent.notes.iter().for_each(|note| out.note(note));
         for secret in &agent.missing_secrets {
             out.note(&format!("{} needs a secret: `covey secret set {secret}`", agent.name));
         }
     }
+
     Ok(())
 }
 

@@ -61,6 +61,7 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: DemoArgs) -> C
     }
 }
 
+/// Fails if `--profile` or `--data` selects a node, which the demo would not use.
 fn refuse_selection(selector: &NodeSelector) -> CliResult<()> {
     if selector.profile.is_none() && selector.data.is_none() {
         return Ok(());
@@ -70,10 +71,11 @@ fn refuse_selection(selector: &NodeSelector) -> CliResult<()> {
 
 fn print_book(out: &Out, book: &Book) {
     out.result(book, || {
-        let entries = book.entries.iter();
-        let lines = entries.map(|entry| format!("  {} (signed on {})", entry.text, entry.computer));
-        let heading = format!("Guest book, served by {}:", book.computer);
-        [heading].into_iter().chain(lines).collect::<Vec<_>>().join("\n")
+        let mut lines = vec![format!("Guest book, served by {}:", book.computer)];
+        for entry in &book.entries {
+            lines.push(format!("  {} (signed on {})", entry.text, entry.computer));
+        }
+        lines.join("\n")
     });
 }
 
@@ -93,21 +95,27 @@ async fn end(out: &Out, client: &Client) -> CliResult<()> {
 
 /// Runs another command of Covey against the demo.
 async fn run_other(out: &Out, words: Vec<OsString>) -> CliResult<()> {
-    let arguments: Vec<OsString> = ["covey".into()].into_iter().chain(words).collect();
+    let mut arguments = vec![OsString::from("covey")];
+    arguments.extend(words);
     let mut covey = crate::parse(&arguments).map_err(|error| {
-        // The reader may have left.
-        drop(error.print());
+        // clap also reports `--help` as an error. Printing fails if the output is closed.
+        let _ = error.print();
         CliError::Exit(if error.use_stderr() { 2 } else { 0 })
     })?;
+
     refuse_selection(&covey.place)?;
     if matches!(covey.verb, Verb::Service { .. } | Verb::Demo(_)) {
         return Err(CliError::Usage("this command doesn't work inside the demo".to_owned()));
     }
 
+    // Without a running demo, fail here with a message about the demo and not about a node.
     drop(folder::client()?);
     covey.place.data = Some(folder::path());
+
     let json_out = Out::new(true);
     let out = if covey.json { &json_out } else { out };
+
+    // The future is boxed because the call is recursive.
     Box::pin(crate::run(covey, out)).await
 }
 

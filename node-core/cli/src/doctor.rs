@@ -1,4 +1,4 @@
-//! Implements `covey doctor`.
+//! Implements `covey doctor`, which lets the node check its network and prints the findings.
 
 use covey_net::{SourceKind, SourceReport, SourceState};
 use covey_node::{
@@ -16,13 +16,14 @@ pub(super) async fn doctor(client: &Client, out: &Out) -> CliResult<()> {
     out.note("checking interfaces, multicast, ports and connections …");
     let report = client.request(&RunDoctor {}).await?;
     out.result(&report, || text(&report));
+
     let has_failed = report.checks.iter().any(|check| matches!(check.verdict, Verdict::Fail));
     if has_failed { Err(CliError::UNHEALTHY) } else { Ok(()) }
 }
 
+/// Formats the checks, followed by a table of the sources through which the node finds others.
 pub(super) fn text(report: &DoctorReport) -> String {
-    let checks = report.checks.iter().map(check_text);
-    let checks: Vec<String> = checks.collect();
+    let checks: Vec<String> = report.checks.iter().map(check_text).collect();
     let rows: Vec<Vec<String>> = report.sources.iter().map(source_row).collect();
     let sources = table(&["source", "target", "state", ">found", ">checked"], &rows);
     format!("{}\n\n{sources}", checks.join("\n"))
@@ -62,9 +63,16 @@ fn source_row(source: &SourceReport) -> Vec<String> {
         SourceState::OnlySelf => "this node",
         SourceState::Failing => "failing",
     };
-    let error = source.error.as_ref().map_or_else(String::new, |error| format!(": {error}"));
-    let last_check =
-        source.tried_ms_ago.map_or_else(String::new, |ms| format!("{} s ago", ms / 1_000));
+
+    let error = match &source.error {
+        Some(error) => format!(": {error}"),
+        None => String::new(),
+    };
+    let last_check = match source.tried_ms_ago {
+        Some(ms) => format!("{} s ago", ms / 1_000),
+        None => String::new(),
+    };
+
     vec![
         kind.to_owned(),
         source.target.clone(),

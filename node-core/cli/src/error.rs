@@ -106,6 +106,7 @@ impl CliError {
         }
     }
 
+    /// Returns the exit code of the process, by which scripts tell the kinds of failure apart.
     pub(super) fn exit_code(&self) -> ExitCode {
         ExitCode::from(match self {
             Self::Exit(code) => *code,

@@ -1,4 +1,7 @@
-//! Implements `covey event`.
+//! Implements `covey event`, which reads and appends to the event log of the cluster.
+//!
+//! Each node numbers the events that it writes, and is called their *origin*. Every node stores
+//! the events of all origins, so these commands only need to ask the local node.
 
 mod append;
 mod export;
@@ -7,7 +10,7 @@ mod tail;
 use std::time::Duration;
 
 use covey_node::control::{
-    CheckEvents, EventOrder, EventQuery, EventView, GetEvent, GetEventStatistics, ListNodes,
+    CheckEvents, EventOrder, EventQuery, EventStatistics, EventView, GetEvent, GetEventStatistics,
 };
 use covey_os::clock;
 use covey_types::{Wall, event::EventId};
@@ -38,17 +41,20 @@ pub(super) async fn run(client: &Client, out: &Out, verb: EventVerb) -> CliResul
 
 async fn query(client: &Client, out: &Out, args: QueryArgs) -> CliResult<()> {
     let QueryArgs { filter, oldest, before, after, limit } = args;
-    let order = Some(if oldest { EventOrder::Oldest } else { EventOrder::Newest });
-    let limit = Some(limit);
-    let query =
-        EventQuery { order, before, after, limit, ..query_from_filter(client, filter).await? };
+    let order = if oldest { EventOrder::Oldest } else { EventOrder::Newest };
+    let filtered = query_from_filter(client, filter).await?;
+    let query = EventQuery { order: Some(order), before, after, limit: Some(limit), ..filtered };
+
     let page = client.request(&query).await?;
     let names = node::names_for(client, out).await?;
     out.result(&page, || {
         let lines: Vec<_> = page.events.iter().map(|event| line(event, &names)).collect();
         if lines.is_empty() { "No matching events.".to_owned() } else { lines.join("\n") }
     });
-    if let (false, Some(next)) = (out.json, page.next) {
+
+    if !out.json
+        && let Some(next) = page.next
+    {
         let option = if oldest { "--after" } else { "--before" };
         out.note(&format!("more events: {option} {next}"));
     }
@@ -59,17 +65,18 @@ async fn query(client: &Client, out: &Out, args: QueryArgs) -> CliResult<()> {
 async fn query_from_filter(client: &Client, filter: FilterArgs) -> CliResult<EventQuery> {
     let FilterArgs { kind, node, name, correlation, parent, text, since, until } = filter;
     let origin = match node {
-        Some(text) => {
-            let nodes = client.request(&ListNodes {}).await?;
-            Some(find_node::node(&text, &find_node::named(&nodes))?)
-        }
+        Some(name_or_id) => Some(find_node::member(client, &name_or_id).await?),
         None => None,
     };
+
+    let kinds = if kind.is_empty() { None } else { Some(kind) };
+
+    // The command line gives both bounds as ages, such as `--since 2h`.
     let now = clock::wall();
     let time_before_now = |span: Duration| Wall(now.0.saturating_sub(text::millis(span)));
-    let kinds = (!kind.is_empty()).then_some(kind);
     let since = since.map(time_before_now);
     let until = until.map(time_before_now);
+
     Ok(EventQuery {
         kinds,
         origin,
@@ -84,9 +91,10 @@ async fn query_from_filter(client: &Client, filter: FilterArgs) -> CliResult<Eve
 }
 
 async fn show(client: &Client, out: &Out, event: EventId) -> CliResult<()> {
-    let view = client.request(&GetEvent { event }).await?;
-    let view =
-        view.ok_or_else(|| CliError::Failed(format!("event {event} is not stored on this node")))?;
+    let Some(view) = client.request(&GetEvent { event }).await? else {
+        return Err(CliError::Failed(format!("event {event} is not stored on this node")));
+    };
+
     let names = node::names_for(client, out).await?;
     out.result(&view, || line(&view, &names));
     Ok(())
@@ -95,47 +103,56 @@ async fn show(client: &Client, out: &Out, event: EventId) -> CliResult<()> {
 async fn stats(client: &Client, out: &Out) -> CliResult<()> {
     let stats = client.request(&GetEventStatistics {}).await?;
     let names = node::names_for(client, out).await?;
-    out.result(&stats, || {
-        // Dividing the remaining KiB (0 to 1,023) by 103 yields one decimal digit.
-        let format_mib =
-            |bytes: u64| format!("{}.{} MiB", bytes >> 20, (bytes >> 10) % 1_024 / 103);
-        let lag = |node| {
-            let lag = stats.lags.iter().find(|lag| lag.node == node);
-            lag.map_or_else(String::new, |lag| lag.events.to_string())
-        };
-        let time_cell = |at: Option<Wall>| at.map_or_else(String::new, text::format_time);
-        let row = |origin: &covey_node::control::EventOrigin| {
-            vec![
-                names.of(origin.node),
-                (origin.last + 1).saturating_sub(origin.first).to_string(),
-                origin.first.to_string(),
-                origin.last.to_string(),
-                time_cell(origin.oldest),
-                time_cell(origin.newest),
-                lag(origin.node),
-            ]
-        };
-        let rows: Vec<_> = stats.origins.iter().map(row).collect();
-        let titles = ["NODE", ">EVENTS", ">FIRST", ">LAST", "OLDEST", "NEWEST", ">LAG"];
-        let days = stats.max_age_ms / 86_400_000;
-        format!(
-            "{} events use {} of {}, stored for {days} days; database size {}\n{}",
-            stats.events,
-            format_mib(stats.bytes),
-            format_mib(stats.max_bytes),
-            format_mib(stats.file_bytes),
-            table(&titles, &rows)
-        )
-    });
+    out.result(&stats, || stats_text(&stats, &names));
     Ok(())
+}
+
+/// Formats the size of the event log, followed by a row for each origin.
+fn stats_text(stats: &EventStatistics, names: &NodeNameTable) -> String {
+    let mut rows = Vec::new();
+    for origin in &stats.origins {
+        let count = (origin.last + 1).saturating_sub(origin.first);
+        let lag = stats.lags.iter().find(|lag| lag.node == origin.node);
+        rows.push(vec![
+            names.of(origin.node),
+            count.to_string(),
+            origin.first.to_string(),
+            origin.last.to_string(),
+            origin.oldest.map(text::format_time).unwrap_or_default(),
+            origin.newest.map(text::format_time).unwrap_or_default(),
+            lag.map(|lag| lag.events.to_string()).unwrap_or_default(),
+        ]);
+    }
+
+    let titles = ["NODE", ">EVENTS", ">FIRST", ">LAST", "OLDEST", "NEWEST", ">LAG"];
+    let days = stats.max_age_ms / 86_400_000;
+    format!(
+        "{} events use {} of {}, stored for {days} days; database size {}\n{}",
+        stats.events,
+        format_mib(stats.bytes),
+        format_mib(stats.max_bytes),
+        format_mib(stats.file_bytes),
+        table(&titles, &rows)
+    )
+}
+
+fn format_mib(bytes: u64) -> String {
+    let whole_mib = bytes >> 20;
+    // Dividing the remaining KiB (0 to 1,023) by 103 yields one decimal digit.
+    let tenths = (bytes >> 10) % 1_024 / 103;
+    format!("{whole_mib}.{tenths} MiB")
 }
 
 async fn check(client: &Client, out: &Out) -> CliResult<()> {
     let check = client.request_within(&CheckEvents {}, CHECK_TIMEOUT).await?;
     out.result(&check, || {
-        let no_faults_text = format!("{} events checked, no faults", check.events);
-        if check.faults.is_empty() { no_faults_text } else { check.faults.join("\n") }
+        if check.faults.is_empty() {
+            format!("{} events checked, no faults", check.events)
+        } else {
+            check.faults.join("\n")
+        }
     });
+
     match check.faults.len() {
         0 => Ok(()),
         count => Err(CliError::Failed(format!("{count} faults in the stored events"))),
@@ -144,17 +161,26 @@ async fn check(client: &Client, out: &Out) -> CliResult<()> {
 
 /// Formats an event: time, source, sentence, and the data of an application event.
 pub(super) fn line(event: &EventView, names: &NodeNameTable) -> String {
-    let source = if event.payload.is_cluster_change() { event.actor } else { Some(event.origin) };
-    let mut columns = vec![
-        text::format_time(event.stamp.wall),
-        source.map_or_else(|| "cluster".to_owned(), |node| names.of(node)),
-        names.render(&event.sentence),
-    ];
-    columns.extend(event.repeats.as_ref().map(|repeats| format!("({repeats})")));
+    // A change of the cluster state originates in the Raft group, so its actor is shown instead.
+    let node = if event.payload.is_cluster_change() { event.actor } else { Some(event.origin) };
+    let source = match node {
+        Some(node) => names.of(node),
+        None => "cluster".to_owned(),
+    };
+
+    let mut columns =
+        vec![text::format_time(event.stamp.wall), source, names.render(&event.sentence)];
+    if let Some(repeats) = &event.repeats {
+        columns.push(format!("({repeats})"));
+    }
     if let Some(app_event) = event.report() {
-        columns.extend(app_event.correlation.as_ref().map(|id| format!("[{id}]")));
+        if let Some(id) = &app_event.correlation {
+            columns.push(format!("[{id}]"));
+        }
+
         columns.push(app_event.body.to_string());
     }
+
     columns.join("  ")
 }
 

@@ -1,4 +1,7 @@
-//! Implements `covey exec`.
+//! Implements `covey exec`, which runs a command inside an agent, much like `docker exec`.
+//!
+//! After the node has started the command, three loops run side by side until one of them ends:
+//! one prints the output, one sends the input, and one follows the signals of the terminal.
 
 mod terminal;
 
@@ -36,31 +39,41 @@ pub(super) async fn run(client: &Client, out: &Out, args: ExecArgs) -> CliResult
     if out.json {
         return Err(CliError::Usage("`--json` does not apply to the output of a command".into()));
     }
+
     let terminal = if no_terminal || no_input { None } else { terminal::size() };
     let request = OpenExec { name, command: Some(command), service, terminal };
     let (input, queue) = mpsc::channel(INPUT_CAPACITY);
     let signals = terminal::Signals::listen().map_err(terminal_error)?;
     let id = client.request(&request).await?.id;
+
     let exchange = async {
-        // The mode is restored before any message is printed.
-        let _raw_mode =
-            terminal.map(|_| terminal::RawMode::enter()).transpose().map_err(terminal_error)?;
+        // The guard restores the terminal at the end of this block, before any message is printed.
+        let _raw_mode = match terminal {
+            Some(_) => Some(terminal::RawMode::enter().map_err(terminal_error)?),
+            None => None,
+        };
+
         if no_input {
-            drop(input.try_send(Ok(ExecInput::End)));
+            // The queue is still empty, so this cannot fail.
+            let _ = input.try_send(Ok(ExecInput::End));
         } else {
             read_input(input.clone());
         }
+
+        let resizes = if terminal.is_some() { Some(&input) } else { None };
         tokio::select! {
-            last_output = print_output(client, &id, terminal.is_some()) => last_output,
-            error = send_input(client, &id, queue) => Err(error),
-            code = signals.follow(terminal.map(|_| &input)) => Err(CliError::Exit(code)),
-        }
+                    last_output = print_output(client, &id, terminal.is_some()) => last_output,
+                    error = send_input(client, &id, queue) => Err(error),
+        code = signals.follow(resizes) => Err(CliError::Exit(code)),
+                }
     };
+
     let result = Box::pin(exchange).await;
     if result.is_err() {
         // If this fails too, the node ends the command after its idle timeout.
-        drop(client.request(&CloseExec { id }).await);
+        let _ = client.request(&CloseExec { id }).await;
     }
+
     match result? {
         Ok(0) => Ok(()),
         Ok(status) => Err(CliError::Exit(status)),
@@ -74,7 +87,7 @@ pub(super) async fn run(client: &Client, out: &Out, args: ExecArgs) -> CliResult
 /// Reads standard input on a detached thread, because a blocked read would keep the runtime from
 /// ending. A read error is passed on, so that partial input does not count as complete.
 fn read_input(input: mpsc::Sender<io::Result<ExecInput>>) {
-    drop(thread::spawn(move || {
+    thread::spawn(move || {
         let mut buffer = vec![0; READ_SIZE];
         loop {
             let piece = match io::stdin().read(&mut buffer) {
@@ -85,12 +98,13 @@ fn read_input(input: mpsc::Sender<io::Result<ExecInput>>) {
                 Err(error) if error.kind() == io::ErrorKind::Interrupted => continue,
                 Err(error) => Err(error),
             };
+
             let is_last = !matches!(piece, Ok(ExecInput::Stdin { .. }));
             if input.blocking_send(piece).is_err() || is_last {
                 return;
             }
         }
-    }));
+    });
 }
 
 /// Sends the queued input, and keeps the command running. Returns only after an error.
@@ -100,11 +114,15 @@ async fn send_input(
     mut queue: mpsc::Receiver<io::Result<ExecInput>>,
 ) -> CliError {
     loop {
-        let piece = timeout(KEEP_ALIVE_INTERVAL, queue.recv()).await.ok().flatten();
-        let request = match piece.transpose() {
-            Ok(input) => WriteExec { id: id.to_owned(), input },
-            Err(source) => return CliError::Io { what: "read the input", source },
+        let input = match timeout(KEEP_ALIVE_INTERVAL, queue.recv()).await {
+            Ok(Some(Ok(input))) => Some(input),
+            Ok(Some(Err(source))) => return CliError::Io { what: "read the input", source },
+            // A request without input only keeps the command running.
+            Ok(None) | Err(_) => None,
         };
+        let request = WriteExec { id: id.to_owned(), input };
+
+        // Offer the same input again until the command has room for it.
         loop {
             match client.request(&request).await {
                 Ok(InputOutcome::Full) => {}
@@ -120,12 +138,16 @@ async fn send_input(
 async fn print_output(client: &Client, id: &str, has_terminal: bool) -> CliResult<CommandEnd> {
     let request = ReadExec { id: id.to_owned() };
     let out = Arc::new(Out::new(false));
+
     loop {
         let pieces = client.request(&request).await?;
+
+        // Printing needs its own thread, because a pager may block the output for hours.
         let out = Arc::clone(&out);
-        // A pager may block the output for hours.
-        let printing = spawn_blocking(move || print(&out, pieces, has_terminal)).await;
-        if let Some(end) = printing.map_err(|error| CliError::Failed(error.to_string()))?? {
+        let printed = spawn_blocking(move || print(&out, pieces, has_terminal))
+            .await
+            .map_err(|error| CliError::Failed(error.to_string()))?;
+        if let Some(end) = printed? {
             return Ok(end);
         }
     }
@@ -151,10 +173,12 @@ fn print(out: &Out, pieces: Vec<ExecOutput>, has_terminal: bool) -> CliResult<Op
                 !out.closed()
             }
         };
+
         if !is_written {
             return Err(CliError::Exit(BROKEN_PIPE_EXIT_CODE));
         }
     }
+
     Ok(None)
 }
 

@@ -8,35 +8,36 @@ use covey_types::{NodeId, audience::Audience};
 
 use super::{CliError, CliResult, client::Client};
 
-/// Returns the node of `nodes` with the id, the name or the id prefix `text`.
+/// Minimum length of an id prefix, which prevents accidental matches.
+const MIN_DIGITS: usize = 4;
+
+/// Resolves `text`, which is an id, a name or an id prefix, among the ids and names in `nodes`.
 pub(super) fn node(text: &str, nodes: &[(NodeId, &str)]) -> CliResult<NodeId> {
     if let Ok(id) = text.parse::<NodeId>() {
         return Ok(id);
     }
-    let all_nodes = || nodes.iter().copied();
-    let by_name: Vec<_> = all_nodes().filter(|(_, name)| *name == text).collect();
-    let matches = if by_name.is_empty() {
+
+    // A name takes precedence, because it may happen to look like the start of an id.
+    let mut matches: Vec<_> = nodes.iter().copied().filter(|(_, name)| *name == text).collect();
+    if matches.is_empty() && text.len() >= MIN_DIGITS {
         let prefix = text.to_ascii_lowercase();
-        let has_prefix =
-            |id: NodeId| prefix.len() >= MIN_DIGITS && id.to_string().starts_with(&prefix);
-        all_nodes().filter(|(id, _)| has_prefix(*id)).collect()
-    } else {
-        by_name
-    };
+        matches =
+            nodes.iter().copied().filter(|(id, _)| id.to_string().starts_with(&prefix)).collect();
+    }
+
     match matches.as_slice() {
         [(id, _)] => Ok(*id),
         [] => Err(CliError::Failed(format!("no node has the name or id {text:?}"))),
         several => {
-            let list: Vec<_> =
-                several.iter().map(|(id, name)| format!("{name} ({})", id.short())).collect();
-            let list = list.join(", ");
+            let list = several
+                .iter()
+                .map(|(id, name)| format!("{name} ({})", id.short()))
+                .collect::<Vec<_>>()
+                .join(", ");
             Err(CliError::Failed(format!("{text:?} is ambiguous: {list}; use a longer id")))
         }
     }
 }
-
-/// Minimum length of an id prefix, against accidental matches.
-const MIN_DIGITS: usize = 4;
 
 /// Returns ids and names of the members.
 pub(super) fn named(nodes: &[NodeView]) -> Vec<(NodeId, &str)> {
@@ -49,11 +50,16 @@ pub(super) async fn member(client: &Client, text: &str) -> CliResult<NodeId> {
     node(text, &named(&nodes))
 }
 
-/// Returns the audience of the members that `texts` name; `None` without a name.
+/// Resolves `texts` to an audience, the members that are trusted with a secret or with data.
+/// Returns `None` if `texts` is empty.
 pub(super) async fn audience(client: &Client, texts: &[String]) -> CliResult<Option<Audience>> {
+    if texts.is_empty() {
+        return Ok(None);
+    }
+
     let mut nodes = BTreeSet::new();
     for text in texts {
         nodes.insert(member(client, text).await?);
     }
-    Ok((!nodes.is_empty()).then_some(Audience::Only(nodes)))
+    Ok(Some(Audience::Only(nodes)))
 }

@@ -1,4 +1,7 @@
-//! Implements `covey guard`.
+//! Implements `covey guard`, which shows and resets the limits on calls to agents.
+//!
+//! Calls to an agent pass a *gate*, which has two parts: a circuit breaker that stops calls while
+//! the agent fails, and a bulkhead that limits concurrent calls. Rate limits apply in addition.
 
 use std::time::Duration;
 
@@ -47,6 +50,7 @@ fn text(view: &GuardView, names: &NodeNameTable) -> String {
     let mut parts = vec![format!(
         "Calls of one agent from this node: {concurrency} concurrent, {queue} queued."
     )];
+
     if gates.is_empty() {
         parts.push("No recent calls.".to_owned());
     } else {
@@ -54,51 +58,53 @@ fn text(view: &GuardView, names: &NodeNameTable) -> String {
         let titles = ["AGENT", "BREAKER", "OK", "FAILED", "RUNNING", "QUEUED", "REJECTED"];
         parts.push(table(&titles, &rows));
     }
+
     if !rates.is_empty() {
         let rows: Vec<_> = rates.iter().map(rate_row).collect();
         let titles =
             ["RATE", "CALLER", "LEFT HERE", "LEFT", "NEXT IN", "FULL IN", "PASSED", "REJECTED"];
         parts.push(table(&titles, &rows));
     }
+
     parts.join("\n\n")
 }
 
 fn gate_row(gate: &GateView, names: &NodeNameTable) -> Vec<String> {
-    let span = |ms: u64| text::span(Duration::from_millis(ms));
     let breaker = match gate.breaker {
         BreakerPhase::Closed => "closed".to_owned(),
         BreakerPhase::Open { by, retry_ms, .. } => {
-            format!("opened by {}, probe in {}", names.of(by), span(retry_ms))
+            let retry_in = text::span(Duration::from_millis(retry_ms));
+            format!("opened by {}, probe in {retry_in}", names.of(by))
         }
         BreakerPhase::HalfOpen { by, .. } => format!("half open, opened by {}", names.of(by)),
     };
-    let GateView {
-        name,
-        succeeded,
-        failed,
-        running,
-        queued,
-        rejected_by_breaker,
-        rejected_by_bulkhead,
-        ..
-    } = gate;
-    let counts = [*succeeded, *failed, *running, *queued].map(|count| count.to_string());
-    [name.to_string(), breaker]
-        .into_iter()
-        .chain(counts)
-        .chain([(rejected_by_breaker + rejected_by_bulkhead).to_string()])
-        .collect()
+    let rejected = gate.rejected_by_breaker + gate.rejected_by_bulkhead;
+
+    vec![
+        gate.name.to_string(),
+        breaker,
+        gate.succeeded.to_string(),
+        gate.failed.to_string(),
+        gate.running.to_string(),
+        gate.queued.to_string(),
+        rejected.to_string(),
+    ]
 }
 
 fn rate_row(rate: &RateView) -> Vec<String> {
-    let caller = rate.actor.as_ref().map_or_else(|| "all".to_owned(), ToString::to_string);
-    let cluster_remaining = match (rate.scope, rate.no_majority) {
-        (RateScope::Cluster(_), true) => "no quorum".to_owned(),
-        (RateScope::Cluster(_), false) => {
-            rate.cluster_remaining.map_or_else(|| "?".to_owned(), |count| count.to_string())
-        }
-        (RateScope::Node, _) => "–".to_owned(),
+    let caller = match &rate.actor {
+        Some(actor) => actor.to_string(),
+        None => "all".to_owned(),
     };
+    let cluster_remaining = match rate.scope {
+        RateScope::Cluster(_) if rate.no_majority => "no quorum".to_owned(),
+        RateScope::Cluster(_) => match rate.cluster_remaining {
+            Some(count) => count.to_string(),
+            None => "?".to_owned(),
+        },
+        RateScope::Node => "–".to_owned(),
+    };
+
     vec![
         rate.rule.clone(),
         caller,

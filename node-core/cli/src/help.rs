@@ -1,4 +1,7 @@
-//! Front page of the help: the commands under headings, which clap does not offer.
+//! Front page of `covey --help`.
+//!
+//! Clap cannot group subcommands under headings, so this module renders the list of commands
+//! itself and puts it into clap's help template.
 
 use clap::{Command, CommandFactory as _};
 
@@ -42,16 +45,19 @@ pub(super) fn command() -> Command {
     let command = Covey::command();
     let header = *command.get_styles().get_header();
     let literal = *command.get_styles().get_literal();
-    let row = |verb: &Command| {
-        let about = verb.get_about().map(ToString::to_string).unwrap_or_default();
-        let names = verb.get_name_and_visible_aliases().join(", ");
-        format!("  {literal}{names:<12}{literal:#}  {about}\n")
-    };
-    let section = |(heading, names): &(&str, &[&str])| {
-        let verbs = names.iter().filter_map(|name| command.find_subcommand(name));
-        format!("{header}{heading}:{header:#}\n{}\n", verbs.map(row).collect::<String>())
-    };
-    let sections: String = SECTIONS.iter().map(section).collect();
+
+    // Formatting a style as `{style}` switches it on, and `{style:#}` switches it off again.
+    let mut sections = String::new();
+    for (heading, names) in SECTIONS {
+        sections.push_str(&format!("{header}{heading}:{header:#}\n"));
+        for verb in names.iter().filter_map(|name| command.find_subcommand(name)) {
+            let label = verb.get_name_and_visible_aliases().join(", ");
+            let about = verb.get_about().map(ToString::to_string).unwrap_or_default();
+            sections.push_str(&format!("  {literal}{label:<12}{literal:#}  {about}\n"));
+        }
+        sections.push('\n');
+    }
+
     command.help_template(format!(
         "{{about}}\n\n{{usage-heading}} {{usage}}\n\n{sections}{header}Options:{header:#}\n\
          {{options}}{{after-help}}"

@@ -1,4 +1,8 @@
 //! Implements `covey https` and `covey device`.
+//!
+//! The cluster can be its own certificate authority, which messages call the "certificate of the
+//! cluster". A phone or another device installs that certificate once, and is then paired through
+//! a one-time link. Users can also add certificates that they have obtained elsewhere.
 
 use std::{
     fs,
@@ -33,17 +37,20 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<HttpsVerb>) -> 
         }
         Some(HttpsVerb::Off { yes }) => {
             let question = "All devices will have to install a new certificate. Remove this one?";
-            let is_confirmed = yes || io::stdin().is_terminal() && out.confirm(question);
+            let is_confirmed = yes || (io::stdin().is_terminal() && out.confirm(question));
             if !is_confirmed {
                 return Err(CliError::Failed("nothing was removed; --yes confirms".to_owned()));
             }
+
             let text = "removed the certificate of the cluster; remove it from your devices too";
             client.change(out, &RemoveAuthority {}, text).await
         }
         Some(HttpsVerb::Export) => {
-            let missing = "the cluster has no certificate; create one with `covey https on`";
-            let authority = client.request(&GetHttps {}).await?.authority;
-            let authority = authority.ok_or_else(|| CliError::Failed(missing.to_owned()))?;
+            let Some(authority) = client.request(&GetHttps {}).await?.authority else {
+                let text = "the cluster has no certificate; create one with `covey https on`";
+                return Err(CliError::Failed(text.to_owned()));
+            };
+
             out.result(&authority, || authority.pem.trim_end().to_owned());
             Ok(())
         }
@@ -56,12 +63,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<HttpsVerb>) -> 
 pub(super) async fn run_device(client: &Client, out: &Out, verb: DeviceVerb) -> CliResult<()> {
     match verb {
         DeviceVerb::Pair { name, role } => {
-            let describe = |DeviceLink { link, .. }: &DeviceLink| {
-                let advice = "Open this link on the device within ten minutes; it works once. The \
-                              device needs the certificate that `covey https` shows.";
-                format!("{advice}\n{}", with_qr_code(link))
-            };
-            client.show(out, &PairDevice { name, role: role.into() }, describe).await
+            client.show(out, &PairDevice { name, role: role.into() }, describe_link).await
         }
         DeviceVerb::Ls => client.show(out, &ListDevices {}, |devices| device_table(devices)).await,
         DeviceVerb::Revoke { name } => {
@@ -71,17 +73,27 @@ pub(super) async fn run_device(client: &Client, out: &Out, verb: DeviceVerb) -> 
     }
 }
 
+fn describe_link(pairing: &DeviceLink) -> String {
+    let advice = "Open this link on the device within ten minutes; it works once. The \
+                  device needs the certificate that `covey https` shows.";
+    format!("{advice}\n{}", with_qr_code(&pairing.link))
+}
+
+/// Joins PEM files into one value, which is a secret because it includes the private key.
 fn read_pem(files: &[PathBuf]) -> CliResult<SecretValue> {
-    let read = |path: &PathBuf| {
-        let failure = |error| CliError::Failed(format!("cannot read {}: {error}", path.display()));
-        fs::read_to_string(path).map_err(failure)
-    };
-    let texts = files.iter().map(read).collect::<CliResult<Vec<String>>>()?;
+    let mut texts = Vec::new();
+    for path in files {
+        let text = fs::read_to_string(path).map_err(|error| {
+            CliError::Failed(format!("cannot read {}: {error}", path.display()))
+        })?;
+        texts.push(text);
+    }
+
     SecretValue::new(texts.join("\n")).map_err(|error| CliError::Usage(error.to_string()))
 }
 
 fn describe(view: &HttpsView) -> String {
-    let mut parts = vec![match &view.authority {
+    let authority = match &view.authority {
         Some(authority) => format!(
             "Certificate of the cluster: {}, for names in {}\nInstall it on a device from:\n{}\n\
              Compare its SHA-256 fingerprint there:\n{}",
@@ -91,7 +103,9 @@ fn describe(view: &HttpsView) -> String {
             authority.fingerprint,
         ),
         None => "The cluster has no certificate. Create one: covey https on".to_owned(),
-    }];
+    };
+
+    let mut parts = vec![authority];
     parts.extend(view.certificates.iter().map(describe_own));
     if !view.addresses.is_empty() {
         parts.push(view.addresses.join("\n"));
@@ -99,6 +113,7 @@ fn describe(view: &HttpsView) -> String {
     if !view.uncovered.is_empty() {
         parts.push(format!("Without a certificate here: {}", view.uncovered.join(", ")));
     }
+
     parts.join("\n\n")
 }
 
@@ -112,39 +127,53 @@ fn device_table(devices: &[DeviceView]) -> String {
     if devices.is_empty() {
         return "No devices yet. Pair one: covey device pair phone".to_owned();
     }
-    let row = |device: &DeviceView| {
+
+    let mut rows = Vec::new();
+    for device in devices {
         let role = match device.role {
             DeviceRole::Observer => "observer",
             DeviceRole::Responder => "responder",
             DeviceRole::Operator => "operator",
         };
-        vec![device.name.to_string(), role.to_owned(), text::ago(clock::wall(), device.paired)]
-    };
-    table(&["NAME", "ROLE", ">PAIRED"], &devices.iter().map(row).collect::<Vec<_>>())
+        let paired = text::ago(clock::wall(), device.paired);
+        rows.push(vec![device.name.to_string(), role.to_owned(), paired]);
+    }
+
+    table(&["NAME", "ROLE", ">PAIRED"], &rows)
 }
 
-/// Returns a link, in a terminal below its QR code.
+/// Returns `link`, preceded by its QR code if the output is a terminal.
 fn with_qr_code(link: &str) -> String {
     match QrCode::encode_text(link, QrCodeEcc::Low) {
         Ok(code) if io::stdout().is_terminal() => format!("{}\n{link}", draw(&code)),
-        Ok(_) | Err(_) => link.to_owned(),
+        _ => link.to_owned(),
     }
 }
 
-/// Draws two rows of modules in each line. The light modules are drawn, for a dark terminal.
+/// Draws a QR code, with two rows of its squares ("modules") in each line of text. The light
+/// modules are filled in, which suits a dark terminal.
 fn draw(code: &QrCode) -> String {
     /// Light modules around the code, which scanners require.
     const MARGIN: i32 = 4;
 
-    let positions = || -MARGIN..code.size() + MARGIN;
-    let cell = |x, y| match (code.get_module(x, y), code.get_module(x, y + 1)) {
-        (false, false) => '█',
-        (false, true) => '▀',
-        (true, false) => '▄',
-        (true, true) => ' ',
-    };
-    let line = |y| positions().map(|x| cell(x, y)).collect::<String>();
-    positions().step_by(2).map(line).collect::<Vec<_>>().join("\n")
+    let end = code.size() + MARGIN;
+    let mut lines = Vec::new();
+    for y in (-MARGIN..end).step_by(2) {
+        let mut line = String::new();
+        for x in -MARGIN..end {
+            let is_upper_dark = code.get_module(x, y);
+            let is_lower_dark = code.get_module(x, y + 1);
+            line.push(match (is_upper_dark, is_lower_dark) {
+                (false, false) => '█',
+                (false, true) => '▀',
+                (true, false) => '▄',
+                (true, true) => ' ',
+            });
+        }
+        lines.push(line);
+    }
+
+    lines.join("\n")
 }
 
 #[cfg(test)]

@@ -1,5 +1,9 @@
-//! Implements `covey apply`, which makes the cluster equal a compose file, a Procfile, the MCP servers
-//! of an assistant or the running model servers, and `covey export`.
+//! Implements `covey apply` and `covey export`.
+//!
+//! `covey apply` makes the cluster match a compose file, a Procfile, the MCP servers of an
+//! assistant, or the running model servers. It turns its input into a *plan* of agents and
+//! schedules, shows how the plan differs from the cluster, and lets the node apply it once the
+//! user agrees. `covey export` goes the other way, and describes the cluster as a file.
 
 mod adopt;
 mod running;
@@ -34,6 +38,7 @@ const NO_SERVICE_MESSAGE: &str = "the file has no service that can be an agent";
 
 /// Shows the plan with its differences from the cluster, and applies it after consent.
 pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -> CliResult<()> {
+    // Variables that are not valid UTF-8 are skipped.
     let environment = env::vars_os()
         .filter_map(|(name, value)| Some((name.into_string().ok()?, value.into_string().ok()?)))
         .collect();
@@ -42,6 +47,7 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
     } else {
         plan_from_files(args, environment).map_err(CliError::Usage)?
     };
+
     let client = match selector.client() {
         Err(CliError::NoNode { .. }) if args.consent.plan => {
             out.result(&plan.without_secrets(), || text::describe(&plan));
@@ -57,6 +63,7 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
     let description = text::describe_comparison(&plan, &comparison, args.permissions.prune);
     let edits = PlannedEdits::find(&client, out, &comparison).await;
     let description = description + &edits.describe();
+
     if args.consent.plan {
         let mut json = to_json(&plan.without_secrets());
         if let Some(fields) = json.as_object_mut() {
@@ -65,16 +72,21 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
         out.result(&json, || description);
         return Ok(());
     }
+
     if !out.json {
         out.line(&description);
     }
     check(&comparison, args)?;
+
     let remove =
         if args.permissions.prune { comparison.names(ImportAction::Remove) } else { Vec::new() };
-    let actions = [ImportAction::Add, ImportAction::Change, ImportAction::Replace];
-    let count =
-        remove.len() + actions.map(|action| comparison.names(action).len()).iter().sum::<usize>();
-    if (count > 0 || !edits.is_empty()) && !args.consent.yes {
+    let step_count = remove.len()
+        + comparison.names(ImportAction::Add).len()
+        + comparison.names(ImportAction::Change).len()
+        + comparison.names(ImportAction::Replace).len();
+
+    let has_changes = step_count > 0 || !edits.is_empty();
+    if has_changes && !args.consent.yes {
         if out.json || !io::stdin().is_terminal() {
             let text = "add `--yes` to apply the plan, or `--plan` to see the plan alone";
             return Err(CliError::Usage(text.to_owned()));
@@ -87,40 +99,57 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: &ImportArgs) -
 
     // The files go first, because a trial that fails would take them back.
     edits.send(&client, out).await?;
-    if count == 0 && !edits.is_empty() && !out.json {
+    if step_count == 0 && !edits.is_empty() && !out.json {
         return Ok(());
     }
 
     let request =
         StartImport { plan, replace: Some(args.permissions.replace), remove: Some(remove) };
-    apply(&client, out, &request, count).await
+    apply(&client, out, &request, step_count).await
 }
 
 /// Checks that nothing prevents the plan.
 fn check(comparison: &ImportComparison, args: &ImportArgs) -> CliResult<()> {
-    let taken_names = comparison.names(ImportAction::Replace);
-    let reason = if comparison.steps.is_empty() {
+    if comparison.steps.is_empty() {
         let reason = if args.running { running::NO_SERVER_MESSAGE } else { NO_SERVICE_MESSAGE };
-        reason.to_owned()
-    } else if let Some(question) = comparison.steps.iter().find_map(|step| step.question.as_ref())
-        && !args.permissions.replace
-    {
-        format!("{question}; replace it with `--replace`, or start another stack with `--prefix`")
-    } else if !taken_names.is_empty() && !args.permissions.replace {
-        format!(
+        return Err(CliError::Failed(reason.to_owned()));
+    }
+
+    if !args.permissions.replace {
+        check_replaces_nothing(comparison)?;
+    }
+
+    if !comparison.missing_secrets.is_empty() {
+        let names: Vec<&str> = comparison.missing_secrets.iter().map(SecretName::as_str).collect();
+        return Err(CliError::Failed(format!(
+            "these secrets are not set: {}; see `covey secret set`",
+            names.join(", ")
+        )));
+    }
+
+    if !comparison.obstacles.is_empty() {
+        return Err(CliError::Failed(comparison.obstacles.join("; ")));
+    }
+    Ok(())
+}
+
+/// Returns an error if the plan would replace an existing stack or agent.
+fn check_replaces_nothing(comparison: &ImportComparison) -> CliResult<()> {
+    if let Some(question) = comparison.steps.iter().find_map(|step| step.question.as_ref()) {
+        return Err(CliError::Failed(format!(
+            "{question}; replace it with `--replace`, or start another stack with `--prefix`"
+        )));
+    }
+
+    let taken_names = comparison.names(ImportAction::Replace);
+    if !taken_names.is_empty() {
+        return Err(CliError::Failed(format!(
             "agents of these names exist: {}; replace them with `--replace`, or choose other names \
              with `--prefix`",
             taken_names.iter().map(Name::as_str).collect::<Vec<_>>().join(", ")
-        )
-    } else if !comparison.missing_secrets.is_empty() {
-        let names: Vec<&str> = comparison.missing_secrets.iter().map(SecretName::as_str).collect();
-        format!("these secrets are not set: {}; see `covey secret set`", names.join(", "))
-    } else if comparison.obstacles.is_empty() {
-        return Ok(());
-    } else {
-        comparison.obstacles.join("; ")
-    };
-    Err(CliError::Failed(reason))
+        )));
+    }
+    Ok(())
 }
 
 /// Lets the node take the `count` steps of a plan, and reports their outcomes.
@@ -132,32 +161,48 @@ async fn apply(client: &Client, out: &Out, request: &StartImport, count: usize) 
         let work = client.request_within(request, MAX_TIMEOUT);
         outcomes = Box::pin(adopt::with_progress(client, out, &names, work)).await?;
     }
+
     let json = json!({ "plan": request.plan.without_secrets(), "outcomes": outcomes });
     out.result(&json, || text::describe_outcomes(&outcomes));
-    let failure =
-        outcomes.iter().find_map(|outcome| Some((&outcome.name, outcome.error.as_ref()?)));
-    let Some((name, error)) = failure else { return Ok(()) };
-    let rest = if outcomes.len() < count { " The later steps were not taken." } else { "" };
-    Err(CliError::Failed(format!("{name}: {error}{rest}")))
+
+    for outcome in &outcomes {
+        if let Some(error) = &outcome.error {
+            let rest = if outcomes.len() < count { " The later steps were not taken." } else { "" };
+            return Err(CliError::Failed(format!("{}: {error}{rest}", outcome.name)));
+        }
+    }
+    Ok(())
 }
 
-/// Reads the files, and returns their plan.
+/// Reads the files, and returns their plan. Every file after the first is an override.
 fn plan_from_files(
     args: &ImportArgs,
     environment: BTreeMap<String, String>,
 ) -> Result<ImportPlan, String> {
-    let default_file = || DEFAULT_FILES.into_iter().map(PathBuf::from).find(|path| path.exists());
-    let file = args.files.first().cloned().or_else(default_file);
-    let file = file.ok_or("this folder has no compose file; name the file to apply")?;
-    let real_path = |path: &PathBuf| dunce::canonicalize(path).unwrap_or_else(|_| path.clone());
+    let file = match args.files.first() {
+        Some(file) => file.clone(),
+        None => DEFAULT_FILES
+            .into_iter()
+            .map(PathBuf::from)
+            .find(|path| path.exists())
+            .ok_or("this folder has no compose file; name the file to apply")?,
+    };
+    let overrides = args
+        .files
+        .iter()
+        .skip(1)
+        .map(|path| dunce::canonicalize(path).unwrap_or_else(|_| path.clone()))
+        .collect();
+
     let options = ImportOptions {
         environment,
         prefix: args.prefix.clone(),
         profiles: args.with_profile.clone(),
         plain: args.plain.clone(),
-        overrides: args.files.iter().skip(1).map(real_path).collect(),
+        overrides,
         ..ImportOptions::default()
     };
+
     covey_import::plan_file(&file, &options).map_err(|error| error.message)
 }
 
@@ -169,6 +214,7 @@ pub(super) async fn export(client: &Client, out: &Out) -> CliResult<()> {
     } else {
         out.text(file.text.trim_end());
     }
+
     if !io::stdout().is_terminal() {
         for sentence in file.warnings.iter().chain(&file.omissions) {
             out.note(sentence);

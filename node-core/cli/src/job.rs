@@ -1,4 +1,8 @@
 //! Implements `covey run`, `covey map` and `covey job`.
+//!
+//! A job is one run of a command on one node. `covey run` makes it feel like a local command: it
+//! uploads the files and standard input, prints the output as it arrives, downloads the requested
+//! files, and exits with the job's exit code. `covey job` inspects jobs afterwards.
 
 mod download;
 pub(super) mod files;
@@ -10,8 +14,7 @@ use std::{path::Path, pin::pin, time::Duration};
 use covey_cluster_logic::tasks::{JobView, TaskPhase};
 use covey_node::{
     control::{
-        CancelTasks, GetJob, JobReply, JobRequest, ListJobs, ListLeftovers, ListNodes, RunJobs,
-        WaitForTasks,
+        CancelTasks, GetJob, JobReply, JobRequest, ListJobs, ListLeftovers, RunJobs, WaitForTasks,
     },
     work::maps::{Downloads, FetchPattern},
 };
@@ -45,26 +48,30 @@ const QUEUED_NOTE_DELAY: Duration = Duration::from_secs(2);
 pub(super) async fn run(client: &Client, out: &Out, args: RunArgs) -> CliResult<()> {
     let RunArgs { send, fetch, no_input, detach, job, command } = args;
     let base_spec = spec(client, job).await?;
-    let patterns = fetch.iter().map(|pattern| FetchPattern::new(pattern, Path::new(".")));
-    let patterns = patterns.collect::<Result<Vec<_>, _>>()?;
+    let patterns = patterns_in_current_folder(&fetch)?;
+
     let send = files::send(client, send).await?;
     let stdin = if no_input { None } else { files::send_input(client, out).await? };
     let downloads = Downloads::begin();
     let base_spec = JobSpec { send, stdin, fetch, ..base_spec };
-    let jobs = vec![files::with_command(client, &command, base_spec).await?];
-    let jobs = RunJobs { jobs };
+    let job_spec = files::with_command(client, &command, base_spec).await?;
+    let jobs = RunJobs { jobs: vec![job_spec] };
+
     if detach {
         let response = client.request(&jobs).await?;
         let number = response.tasks.first().copied().ok_or(CliError::MalformedResponse(None))?;
         out.result(&serde_json::json!({ "job": number }), || number.to_string());
         return Ok(());
     }
+
+    // The node cancels the job when this socket closes, for example after Ctrl-C.
     let mut socket = JobSocket::open(client).await?;
     socket.send(&JobRequest::Run(jobs)).await?;
     let JobReply::Accepted(numbers) = socket.next().await? else {
         return Err(CliError::MalformedResponse(None));
     };
     let number = numbers.first().copied().ok_or(CliError::MalformedResponse(None))?;
+
     let view = {
         let mut job_end = pin!(follow(&mut socket, out, number));
         tokio::select! {
@@ -75,8 +82,18 @@ pub(super) async fn run(client: &Client, out: &Out, args: RunArgs) -> CliResult<
             }
         }
     };
+
     let fetch_result = download::fetch(client, &downloads, &view, &patterns).await;
     finish(client, out, &view, fetch_result).await
+}
+
+/// Parses the patterns of `--fetch` for a download into the current folder.
+fn patterns_in_current_folder(fetch: &[String]) -> CliResult<Vec<FetchPattern>> {
+    let mut patterns = Vec::new();
+    for pattern in fetch {
+        patterns.push(FetchPattern::new(pattern, Path::new("."))?);
+    }
+    Ok(patterns)
 }
 
 /// Prints the output of a job until its end, and returns its result.
@@ -88,6 +105,7 @@ async fn follow(socket: &mut JobSocket, out: &Out, number: u64) -> CliResult<Job
         // The reader has left, for example `head` in `covey run … | head`.
         return Err(CliError::Exit(BROKEN_PIPE_EXIT_CODE));
     }
+
     loop {
         if let JobReply::Ended(views) = socket.next().await?
             && let Some(view) = views.into_iter().find(|view| view.job == number)
@@ -121,12 +139,16 @@ async fn finish(
         out.note(&format!("covey: {}", describe_failure(view)));
         return Err(CliError::Exit(NO_RESULT_EXIT_CODE));
     };
-    let file_error =
-        fetch_result.err().map(|error| failure(&error)).or_else(|| describe_missing_files(view));
+
+    let file_error = match fetch_result {
+        Ok(()) => describe_missing_files(view),
+        Err(error) => Some(failure(&error)),
+    };
     if let Some(text) = &file_error {
         out.note(text);
         mention_files(out, view);
     }
+
     if matches!(result.exit, JobExit::Timeout(_) | JobExit::OverMemory(_)) {
         out.note(&format!("covey: job {} {}", view.job, describe_exit(result.exit)));
     }
@@ -134,12 +156,17 @@ async fn finish(
         let request = ListLeftovers { agent: None, job: Some(view.job), node: Some(result.node) };
         leftovers::mention(client, out, &request).await;
     }
-    let status = result.exit.status().max(u8::from(file_error.is_some()));
+
+    let status = match result.exit.status() {
+        0 if file_error.is_some() => 1,
+        status => status,
+    };
     if CANNOT_RUN_EXIT_CODES.contains(&status) {
         let names = node::names(client).await?;
         let name = names.of(result.node);
         out.note(&format!("covey: the job ran on {name}; `--on` and `--needs` choose another one"));
     }
+
     if status == 0 { Ok(()) } else { Err(CliError::Exit(status)) }
 }
 
@@ -164,35 +191,33 @@ fn describe_exit(exit: JobExit) -> String {
 /// Returns a message if a job with a result has produced none of the requested files.
 fn describe_missing_files(view: &JobView) -> Option<String> {
     let result = view.result.as_ref()?;
-    let is_missing = result.fetched.is_none() && !view.spec.fetch.is_empty();
-    is_missing.then(|| format!("covey: job {} has left no files that match `--fetch`", view.job))
+    if result.fetched.is_some() || view.spec.fetch.is_empty() {
+        return None;
+    }
+
+    Some(format!("covey: job {} has left no files that match `--fetch`", view.job))
 }
 
 /// Returns the specification of a job without its command and files.
 pub(super) async fn spec(client: &Client, args: JobArgs) -> CliResult<JobSpec> {
     let JobArgs { on, needs, env, secret, timeout, memory, cpu_percent, confinement } = args;
     let node = match on {
-        Some(text) => {
-            let nodes = client.request(&ListNodes {}).await?;
-            Some(find_node::node(&text, &find_node::named(&nodes))?)
-        }
+        Some(name_or_id) => Some(find_node::member(client, &name_or_id).await?),
         None => None,
     };
-    let needs = needs.into_iter().collect();
-    let env = env.into_iter().collect();
-    let timeout_ms = timeout.map(text::millis);
-    let confinement = confinement.confinement();
+
     let spec = JobSpec {
         node,
-        needs,
-        env,
+        needs: needs.into_iter().collect(),
+        env: env.into_iter().collect(),
         secrets: secret,
-        timeout_ms,
-        confinement,
+        timeout_ms: timeout.map(text::millis),
+        confinement: confinement.confinement(),
         memory_mib: memory,
         cpu_percent,
         ..JobSpec::default()
     };
+
     spec.check().map_err(|error| CliError::Usage(error.to_string()))?;
     Ok(spec)
 }
@@ -208,15 +233,7 @@ pub(super) async fn manage(client: &Client, out: &Out, verb: JobVerb) -> CliResu
         JobVerb::Show { job } => {
             let view = client.request(&GetJob { job }).await?;
             let names = node::names_for(client, out).await?;
-            out.result(&view, || {
-                let details = view
-                    .result
-                    .as_ref()
-                    .map(|result| format!("{:#}", covey_node::control::to_json(result)));
-                let parts =
-                    [Some(job_table(std::slice::from_ref(&view), &names)), view.reason.clone()];
-                parts.into_iter().chain([details]).flatten().collect::<Vec<_>>().join("\n")
-            });
+            out.result(&view, || job_details(&view, &names));
         }
         JobVerb::Logs { job, follow } => {
             JobSocket::open(client).await?.print(out, job, follow).await?;
@@ -229,6 +246,7 @@ pub(super) async fn manage(client: &Client, out: &Out, verb: JobVerb) -> CliResu
             out.result(&response, || format!("cancelled {} jobs", response.tasks.len()));
         }
     }
+
     Ok(())
 }
 
@@ -240,6 +258,7 @@ async fn wait(client: &Client, out: &Out, job: u64) -> CliResult<()> {
             mention_files(out, &view);
             return finish(client, out, &view, Ok(())).await;
         }
+
         let request = WaitForTasks { tasks: vec![job], wait_ms: text::millis(task::MAX_WAIT) };
         client.request_within(&request, task::MAX_WAIT + RESPONSE_TIMEOUT).await?;
     }
@@ -253,8 +272,7 @@ async fn fetch_again(client: &Client, out: &Out, job: u64) -> CliResult<()> {
         return Err(CliError::Failed(format!("job {job} is {state}, and has no files to fetch")));
     }
 
-    let patterns = view.spec.fetch.iter().map(|pattern| FetchPattern::new(pattern, Path::new(".")));
-    let patterns = patterns.collect::<Result<Vec<_>, _>>()?;
+    let patterns = patterns_in_current_folder(&view.spec.fetch)?;
     download::fetch(client, &Downloads::without_replacing(), &view, &patterns).await?;
     out.result(&view, || format!("fetched the files of job {job}"));
     Ok(())
@@ -271,26 +289,47 @@ fn has_files(view: &JobView) -> bool {
     view.result.as_ref().is_some_and(|result| result.fetched.is_some())
 }
 
+fn job_details(view: &JobView, names: &NodeNameTable) -> String {
+    let mut parts = vec![job_table(std::slice::from_ref(view), names)];
+    if let Some(reason) = &view.reason {
+        parts.push(reason.clone());
+    }
+    if let Some(result) = &view.result {
+        parts.push(format!("{:#}", covey_node::control::to_json(result)));
+    }
+
+    parts.join("\n")
+}
+
 fn job_table(jobs: &[JobView], names: &NodeNameTable) -> String {
-    let dash = || "-".to_owned();
-    let row = |job: &JobView| {
-        let duration = job.result.as_ref().map(|result| Duration::from_millis(result.took_ms));
-        vec![
-            job.job.to_string(),
-            state_label(job).to_owned(),
-            job.node.map_or_else(dash, |node| names.of(node)),
-            job.result.as_ref().map_or_else(dash, |result| result.exit.status().to_string()),
-            duration.map_or_else(dash, text::span),
-            text::format_time(job.at),
-            shlex::try_join(job.spec.command.iter().map(String::as_str)).unwrap_or_default()
-                + job.spec.arguments.map_or("", |_| " …"),
-        ]
-    };
-    let rows: Vec<_> = jobs.iter().map(row).collect();
+    let rows: Vec<_> = jobs.iter().map(|job| job_row(job, names)).collect();
     table(&[">JOB", "STATE", "NODE", ">EXIT", ">TOOK", "SUBMITTED", "COMMAND"], &rows)
 }
 
-/// Returns the state of a job. Its task is done after any exit of the program, also a failed one.
+fn job_row(job: &JobView, names: &NodeNameTable) -> Vec<String> {
+    let exit_status = job.result.as_ref().map(|result| result.exit.status());
+    let duration = job.result.as_ref().map(|result| Duration::from_millis(result.took_ms));
+
+    let words = job.spec.command.iter().map(String::as_str);
+    let mut command = shlex::try_join(words).unwrap_or_default();
+    if job.spec.arguments.is_some() {
+        // The remaining arguments were uploaded as a file.
+        command.push_str(" …");
+    }
+
+    vec![
+        job.job.to_string(),
+        state_label(job).to_owned(),
+        text::or_dash(job.node.map(|node| names.of(node))),
+        text::or_dash(exit_status),
+        text::or_dash(duration.map(text::span)),
+        text::format_time(job.at),
+        command,
+    ]
+}
+
+/// Returns the state of a job. The state of its task is not enough, because the task counts as
+/// done even if the program has failed.
 fn state_label(job: &JobView) -> &'static str {
     let has_failed = job.result.as_ref().is_some_and(|result| !result.exit.is_success());
     task::phase(if has_failed { TaskPhase::Failed } else { job.state })

@@ -74,16 +74,19 @@ pub fn main() -> ExitCode {
     if completion::answer_shell() {
         return ExitCode::SUCCESS;
     }
+
     let arguments: Vec<OsString> = env::args_os().collect();
     let covey = match parse(&arguments) {
         Ok(covey) => covey,
         Err(error) => return print_usage(&error, &arguments),
     };
+
     let out = Out::new(covey.json);
     let runtime = match covey_node::base::threads::runtime() {
         Ok(runtime) => runtime,
         Err(error) => return out.fail(&CliError::Io { what: "start threads", source: error }),
     };
+
     match runtime.block_on(Box::pin(run(covey, &out))) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => out.fail(&error),
@@ -101,16 +104,21 @@ fn parse(arguments: &[OsString]) -> Result<Covey, clap::Error> {
 /// Prints the help, the version or an error in the arguments, and returns the exit code.
 fn print_usage(error: &clap::Error, arguments: &[OsString]) -> ExitCode {
     // The reader may have left, as in `covey --help | head`.
-    drop(error.print());
+    let _ = error.print();
+
+    // Clap reports `--help` and `--version` as errors too, but prints them to standard output.
     if !error.use_stderr() {
         return ExitCode::SUCCESS;
     }
+
+    // The arguments did not parse, so `--json` has to be found by hand.
     let json = arguments.iter().take_while(|word| *word != "--").any(|word| word == "--json");
     let error = CliError::Usage(error.to_string().trim_start_matches("error: ").to_owned());
     Out::new(json).json_error(&error);
     error.exit_code()
 }
 
+/// Passes a parsed command to the module that implements it.
 async fn run(covey: Covey, out: &Out) -> CliResult<()> {
     let selector = covey.place;
     match covey.verb {

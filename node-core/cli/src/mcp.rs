@@ -1,4 +1,8 @@
 //! Implements `covey mcp`, which connects an assistant to the node, and `covey agent tools`.
+//!
+//! An AI assistant starts `covey mcp` as a server of the Model Context Protocol (MCP), and
+//! exchanges lines of JSON-RPC with it. The command relays these lines over a WebSocket. It tracks
+//! the open requests, so that each one gets an error instead of silence if the node goes away.
 
 use std::{io, pin::pin, thread, time::Duration};
 
@@ -50,6 +54,14 @@ struct AssistantSession {
     initialized: Option<String>,
 }
 
+/// Reason why forwarding over a connection has ended.
+#[derive(Debug, PartialEq, Eq)]
+enum ForwardEnd {
+    /// The assistant has closed standard input.
+    InputClosed,
+    NodeLost,
+}
+
 /// Forwards the lines of an assistant to the node, and prints the responses, until the input ends.
 /// Reconnects if the node restarts, because assistants do not start the command again.
 pub(super) async fn run(selector: &NodeSelector, out: &Out, args: McpArgs) -> CliResult<()> {
@@ -57,29 +69,31 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: McpArgs) -> Cl
     let scope = scope_of(&client, out, args.scope).await?;
     let path = format!("mcp?client={}&scope={}", args.name, scope.to_query_value());
     let mut socket = client.socket(&path).await?;
+
     let session = Mutex::new(AssistantSession::default());
     let mut lines = read_lines();
-    while !forward(socket, &session, &mut lines, out).await {
-        session
-            .lock()
-            .fail_pending(NODE_LOST_MESSAGE)
-            .iter()
-            .for_each(|response| out.text(response));
-        let new_socket = reconnect(selector, &path, &session, &mut lines, out).await;
-        let Some(new_socket) = new_socket else { break };
-        socket = new_socket;
+    while forward(socket, &session, &mut lines, out).await == ForwardEnd::NodeLost {
+        let responses = session.lock().fail_pending(NODE_LOST_MESSAGE);
+        for response in responses {
+            out.text(&response);
+        }
+
+        match reconnect(selector, &path, &session, &mut lines, out).await {
+            Some(new_socket) => socket = new_socket,
+            None => break,
+        }
     }
+
     Ok(())
 }
 
-/// Forwards messages in both directions. Returns `true` at the end of the input, and `false` if the
-/// node is lost.
+/// Forwards messages in both directions, until the input ends or the node is lost.
 async fn forward(
     socket: WebSocketStream<TcpStream>,
     session: &Mutex<AssistantSession>,
     lines: &mut mpsc::Receiver<String>,
     out: &Out,
-) -> bool {
+) -> ForwardEnd {
     let (mut sink, mut stream) = socket.split();
     let mut reading = pin!(async {
         while let Some(Ok(message)) = stream.next().await {
@@ -89,21 +103,25 @@ async fn forward(
             }
         }
     });
+
     let writing = async {
         while let Some(line) = lines.recv().await {
             session.lock().on_assistant_message(&line);
             if sink.send(Message::text(line)).await.is_err() {
-                return false;
+                return ForwardEnd::NodeLost;
             }
         }
-        true
+        ForwardEnd::InputClosed
     };
-    let has_ended = tokio::select! {
-        () = &mut reading => return false,
-        has_ended = writing => has_ended,
+
+    let end = tokio::select! {
+        () = &mut reading => return ForwardEnd::NodeLost,
+        end = writing => end,
     };
-    let _result = timeout(DRAIN_TIMEOUT, reading).await;
-    has_ended
+
+    // Give the responses that are under way a moment to arrive.
+    let _ = timeout(DRAIN_TIMEOUT, reading).await;
+    end
 }
 
 /// Connects to the node once it runs again; `None` if the input ends before. Requests are refused
@@ -126,25 +144,30 @@ async fn reconnect(
             }
         }
     });
+
     let mut socket = loop {
         tokio::select! {
             socket = &mut connecting => break socket,
             line = lines.recv() => {
                 let mut session = session.lock();
                 session.on_assistant_message(&line?);
-                session.fail_pending(NO_NODE_MESSAGE).iter().for_each(|response| out.text(response));
+                for response in session.fail_pending(NO_NODE_MESSAGE) {
+                    out.text(&response);
+                }
             }
         }
     };
+
     let initialized = session.lock().initialized.clone();
     if let Some(line) = initialized {
         // If this send fails, the next message fails too and triggers another reconnect.
-        let _result = socket.send(Message::text(line)).await;
+        let _ = socket.send(Message::text(line)).await;
         for list in LISTS {
             let method = format!("notifications/{list}/list_changed");
             out.text(&serde_json::json!({ "jsonrpc": "2.0", "method": method }).to_string());
         }
     }
+
     Some(socket)
 }
 
@@ -155,6 +178,8 @@ impl AssistantSession {
         let Ok(McpMessage { id, method, params }) = McpMessage::read(line.as_bytes()) else {
             return;
         };
+
+        // In JSON-RPC, a request has an id and a method, while a notification has only a method.
         match (id, method.as_deref()) {
             (Some(id), Some(_)) => self.pending_ids.push(id),
             (None, Some(McpMessage::INITIALIZED)) => self.initialized = Some(line.to_owned()),
@@ -181,8 +206,10 @@ impl AssistantSession {
 
     /// Closes all open requests, and returns an error for each.
     fn fail_pending(&mut self, reason: &str) -> Vec<String> {
-        let error_response = |id| answer(id, Err(McpError::failed(reason.to_owned())));
-        self.pending_ids.drain(..).map(error_response).collect()
+        self.pending_ids
+            .drain(..)
+            .map(|id| answer(id, Err(McpError::failed(reason.to_owned()))))
+            .collect()
     }
 }
 
@@ -190,14 +217,15 @@ impl AssistantSession {
 /// process.
 fn read_lines() -> mpsc::Receiver<String> {
     let (sender, receiver) = mpsc::channel(LINE_QUEUE_CAPACITY);
-    drop(thread::spawn(move || {
+    thread::spawn(move || {
         let input = io::stdin().lines().map_while(Result::ok);
         for line in input.filter(|line| !line.trim().is_empty()) {
             if sender.blocking_send(line).is_err() {
                 return;
             }
         }
-    }));
+    });
+
     receiver
 }
 
@@ -209,19 +237,24 @@ pub(super) async fn tools(
     search: Option<String>,
 ) -> CliResult<()> {
     let tools = client.request(&ListTools { name, search }).await?;
-    out.result(&tools, || {
-        if tools.is_empty() {
-            return "No tools. Start an MCP server: covey start NAME --mcp -- PROGRAM".to_owned();
-        }
-        let row = |tool: &ToolView| {
-            let text = tool.description.as_deref().or(tool.title.as_deref()).unwrap_or_default();
-            let line = text.lines().next().unwrap_or_default();
-            let mark = if tool.needs_approval { "(needs approval) " } else { "" };
-            vec![tool.agent.to_string(), tool.name.clone(), format!("{mark}{line}")]
-        };
-        table(&["AGENT", "TOOL", "DESCRIPTION"], &tools.iter().map(row).collect::<Vec<_>>())
-    });
+    out.result(&tools, || tool_table(&tools));
     Ok(())
+}
+
+fn tool_table(tools: &[ToolView]) -> String {
+    if tools.is_empty() {
+        return "No tools. Start an MCP server: covey start NAME --mcp -- PROGRAM".to_owned();
+    }
+
+    let mut rows = Vec::new();
+    for tool in tools {
+        let text = tool.description.as_deref().or(tool.title.as_deref()).unwrap_or_default();
+        let line = text.lines().next().unwrap_or_default();
+        let mark = if tool.needs_approval { "(needs approval) " } else { "" };
+        rows.push(vec![tool.agent.to_string(), tool.name.clone(), format!("{mark}{line}")]);
+    }
+
+    table(&["AGENT", "TOOL", "DESCRIPTION"], &rows)
 }
 
 #[cfg(test)]

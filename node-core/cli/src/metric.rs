@@ -1,10 +1,14 @@
 //! Implements `covey metric` and `covey top`.
+//!
+//! Every node measures itself and its agents, and keeps a history of the values. `covey top` shows
+//! the latest values of the whole cluster. `covey metric` reads the history, in which a *series*
+//! holds the values of one metric at regular steps.
 
 use std::time::Duration;
 
 use covey_node::control::{
     ComputerLoad, ExportMetrics, GetLoad, GetMetrics, GetMetricsNow, GetMetricsToken, ListMetrics,
-    ListNodes, MetricsNow, MetricsRead, SeriesView, WorkloadKind,
+    MetricRow, MetricsNow, MetricsRead, SeriesView, WorkloadKind,
 };
 use covey_node_logic::metrics::{Metric, MetricUnit};
 use covey_os::clock;
@@ -22,26 +26,44 @@ use super::{
     text::{self, NodeNameTable},
 };
 
+/// Columns that `covey top` always shows for nodes.
+const NODE_METRICS: [Metric; 8] = [
+    Metric::Cpu,
+    Metric::MemoryShare,
+    Metric::DiskShare,
+    Metric::NetworkIn,
+    Metric::NetworkOut,
+    Metric::Agents,
+    Metric::Messages,
+    Metric::Errors,
+];
+/// Columns that appear only if a node measures them, because many clusters lack these sensors.
+const SENSOR_METRICS: [Metric; 3] =
+    [Metric::CpuTemperature, Metric::GpuLoad, Metric::GpuMemoryShare];
+/// Columns that `covey top` shows for agents.
+const AGENT_METRICS: [Metric; 8] = [
+    Metric::AgentCpu,
+    Metric::AgentMemory,
+    Metric::AgentRequests,
+    Metric::AgentConnections,
+    Metric::AgentMailbox,
+    Metric::AgentMessages,
+    Metric::AgentErrors,
+    Metric::AgentRestarts,
+];
+
 pub(super) async fn run(client: &Client, out: &Out, verb: MetricVerb) -> CliResult<()> {
     match verb {
         MetricVerb::Ls => {
             let rows = client.request(&ListMetrics {}).await?;
-            out.result(&rows, || {
-                let row = |row: &covey_node::control::MetricRow| {
-                    vec![
-                        row.metric.name().into(),
-                        row.unit.symbol().into(),
-                        row.description.clone(),
-                    ]
-                };
-                table(&["METRIC", "UNIT", "DESCRIPTION"], &rows.iter().map(row).collect::<Vec<_>>())
-            });
+            out.result(&rows, || metric_table(&rows));
         }
         MetricVerb::Get { node, agent, metrics, window } => {
             let subject = subject(client, node.as_deref(), agent).await?;
             let (span_s, step_s) = window_seconds(&window);
-            let metrics = (!metrics.is_empty()).then_some(metrics);
+            let metrics = if metrics.is_empty() { None } else { Some(metrics) };
             let response = client.request(&GetMetrics { subject, metrics, span_s, step_s }).await?;
+
             note_silent(out, &response.silent);
             out.result(&response, || {
                 format!("{}\n\n{}", series_table(&response), summary_table(&response.series))
@@ -56,6 +78,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: MetricVerb) -> CliResu
             let until = ago.map(|ago| Wall(clock::wall().0.saturating_sub(text::millis(ago))));
             let request = GetLoad { node: None, span_s: span.map(seconds), until };
             let load = client.request(&request).await?;
+
             for computer in &load.computers {
                 let Some(until) = computer.copy_until.map(text::format_time) else { continue };
                 out.note(&format!(
@@ -63,70 +86,93 @@ pub(super) async fn run(client: &Client, out: &Out, verb: MetricVerb) -> CliResu
                     computer.name
                 ));
             }
-            out.result(&load, || {
-                let rows: Vec<_> = load.computers.iter().flat_map(load_rows).collect();
-                let disks: Vec<_> = load.computers.iter().flat_map(disk_rows).collect();
-                let header = ["NODE", "WORKLOAD", ">MEAN CPU", ">PEAK MEMORY", "PEAK CPU"];
-                let disks = table(&["NODE", "DISK", ">PEAK USED"], &disks);
-                format!("{}\n\n{disks}", table(&header, &rows))
-            });
+            out.result(&load, || load_tables(&load.computers));
         }
         MetricVerb::Export { format, agents, metrics, window } => {
             let (span_s, step_s) = window_seconds(&window);
             let subject_kind =
                 Some(if agents { MetricSubject::Agent } else { MetricSubject::Node });
-            let metrics = (!metrics.is_empty()).then_some(metrics);
+            let metrics = if metrics.is_empty() { None } else { Some(metrics) };
             let format = export_format(format, out.json);
+
             let request = ExportMetrics { format, subject_kind, metrics, span_s, step_s };
             let export = client.request(&request).await?;
             note_silent(out, &export.silent);
             out.text(export.text.trim_end());
         }
     }
+
     Ok(())
+}
+
+fn metric_table(metrics: &[MetricRow]) -> String {
+    let mut rows: Vec<Vec<String>> = Vec::new();
+    for MetricRow { metric, unit, description, .. } in metrics {
+        rows.push(vec![metric.name().into(), unit.symbol().into(), description.clone()]);
+    }
+
+    table(&["METRIC", "UNIT", "DESCRIPTION"], &rows)
+}
+
+/// Formats the load of all computers and their workloads, followed by the usage of their disks.
+fn load_tables(computers: &[ComputerLoad]) -> String {
+    let loads: Vec<_> = computers.iter().flat_map(load_rows).collect();
+    let disks: Vec<_> = computers.iter().flat_map(disk_rows).collect();
+
+    let load_table = table(&["NODE", "WORKLOAD", ">MEAN CPU", ">PEAK MEMORY", "PEAK CPU"], &loads);
+    let disk_table = table(&["NODE", "DISK", ">PEAK USED"], &disks);
+    format!("{load_table}\n\n{disk_table}")
 }
 
 /// Returns a row for a node, and one for each of its workloads. All CPU figures are shares of the
 /// whole machine.
 fn load_rows(computer: &ComputerLoad) -> Vec<Vec<String>> {
     let cpu = series_of(computer, Metric::Cpu);
+    let mean_cpu = cpu.and_then(|series| series.summary).map(|summary| summary.mean);
+    let peak_memory = series_of(computer, Metric::MemoryShare).and_then(peak_of);
+
+    // Other members may have a copy of the history of a computer that is offline.
     let has_history = computer.answered || computer.copy_until.is_some();
     let mut rows = vec![vec![
         computer.name.clone(),
         if has_history { "all" } else { "no response" }.to_owned(),
-        format_value(Metric::Cpu, cpu.and_then(|cpu| Some(cpu.summary?.mean))),
-        format_value(
-            Metric::MemoryShare,
-            series_of(computer, Metric::MemoryShare).and_then(peak_of),
-        ),
+        format_value(Metric::Cpu, mean_cpu),
+        format_value(Metric::MemoryShare, peak_memory),
         cpu.map(describe_peak).unwrap_or_default(),
     ]];
 
-    rows.extend(computer.workloads.iter().map(|workload| {
+    for workload in &computer.workloads {
         let kind = match workload.kind {
             WorkloadKind::Agent => "agent",
             WorkloadKind::Job => "job",
             WorkloadKind::Program => "program",
         };
-        vec![
+        rows.push(vec![
             computer.name.clone(),
             format!("{kind} {}", workload.name),
             format_value(Metric::Cpu, workload.cpu_percent),
             format_value(Metric::AgentMemory, workload.memory_bytes),
             String::new(),
-        ]
-    }));
+        ]);
+    }
+
     rows
 }
 
 /// Returns a row for each disk that a node or its agents use.
 fn disk_rows(computer: &ComputerLoad) -> Vec<Vec<String>> {
-    let own = series_of(computer, Metric::DiskShare).map(|used| ("Covey's folder", used));
-    let others = computer.disks.iter().map(|disk| (disk.mount_point.as_str(), &disk.used));
-    let row = |(disk, used): (&str, &SeriesView)| {
-        vec![computer.name.clone(), disk.to_owned(), format_value(used.metric, peak_of(used))]
-    };
-    own.into_iter().chain(others).map(row).collect()
+    let mut rows = Vec::new();
+    if let Some(used) = series_of(computer, Metric::DiskShare) {
+        rows.push(disk_row(computer, "Covey's folder", used));
+    }
+    for disk in &computer.disks {
+        rows.push(disk_row(computer, disk.mount_point.as_str(), &disk.used));
+    }
+    rows
+}
+
+fn disk_row(computer: &ComputerLoad, disk: &str, used: &SeriesView) -> Vec<String> {
+    vec![computer.name.clone(), disk.to_owned(), format_value(used.metric, peak_of(used))]
 }
 
 fn series_of(computer: &ComputerLoad, metric: Metric) -> Option<&SeriesView> {
@@ -139,24 +185,27 @@ fn peak_of(series: &SeriesView) -> Option<f32> {
 
 fn describe_peak(series: &SeriesView) -> String {
     let Some(peak) = series.summary.and_then(|summary| summary.peak) else { return "-".to_owned() };
+
     let value = format_value(series.metric, Some(peak.value));
     let scope = if peak.is_of_one_replica { " (one replica)" } else { "" };
     format!("{value} at {}{scope}", text::format_time(peak.at))
 }
 
 /// Formats the figures of the whole range for each measured metric.
-fn summary_table(series: &[SeriesView]) -> String {
-    let row = |series: &SeriesView| {
-        let summary = series.summary?;
+fn summary_table(all_series: &[SeriesView]) -> String {
+    let mut rows = Vec::new();
+    for series in all_series {
+        let Some(summary) = series.summary else { continue };
+
         let unit = if series.metric.unit() == MetricUnit::BytesPerSecond { " B" } else { "" };
-        Some(vec![
+        rows.push(vec![
             series.metric.name().to_owned(),
             format_value(series.metric, Some(summary.mean)),
-            summary.total.map_or_else(|| "-".to_owned(), |total| format!("{total:.0}{unit}")),
+            text::or_dash(summary.total.map(|total| format!("{total:.0}{unit}"))),
             describe_peak(series),
-        ])
-    };
-    let rows: Vec<_> = series.iter().filter_map(row).collect();
+        ]);
+    }
+
     table(&["METRIC", ">OVERALL", ">TOTAL", "PEAK"], &rows)
 }
 
@@ -171,38 +220,18 @@ fn note_silent(out: &Out, silent: &[NodeId]) {
 pub(super) async fn top(client: &Client, out: &Out) -> CliResult<()> {
     let rows = client.request(&GetMetricsNow::default()).await?;
     let names = node::names_for(client, out).await?;
+
     out.result(&rows, || {
-        let node_metrics = [
-            Metric::Cpu,
-            Metric::MemoryShare,
-            Metric::DiskShare,
-            Metric::NetworkIn,
-            Metric::NetworkOut,
-            Metric::Agents,
-            Metric::Messages,
-            Metric::Errors,
-        ];
-        // Many clusters have no GPU or no temperature sensor, and get no column for it.
-        let sensor_metrics = [Metric::CpuTemperature, Metric::GpuLoad, Metric::GpuMemoryShare];
-        let is_measured = |metric: &Metric| {
-            rows.iter().flat_map(|row| &row.values).any(|value| value.metric == *metric)
-        };
-        let node_metrics: Vec<Metric> = node_metrics
-            .into_iter()
-            .chain(sensor_metrics.into_iter().filter(is_measured))
-            .collect();
-        let agent_metrics = [
-            Metric::AgentCpu,
-            Metric::AgentMemory,
-            Metric::AgentRequests,
-            Metric::AgentConnections,
-            Metric::AgentMailbox,
-            Metric::AgentMessages,
-            Metric::AgentErrors,
-            Metric::AgentRestarts,
-        ];
+        let mut node_metrics = NODE_METRICS.to_vec();
+        for metric in SENSOR_METRICS {
+            if rows.iter().any(|row| value_of(row, metric).is_some()) {
+                node_metrics.push(metric);
+            }
+        }
+
         let node_table = top_table(&rows, &node_metrics, &names);
-        format!("{node_table}\n\n{}", top_table(&rows, &agent_metrics, &names))
+        let agent_table = top_table(&rows, &AGENT_METRICS, &names);
+        format!("{node_table}\n\n{agent_table}")
     });
     Ok(())
 }
@@ -210,78 +239,75 @@ pub(super) async fn top(client: &Client, out: &Out) -> CliResult<()> {
 /// Formats a table of either the nodes or the agents in `rows`, depending on the subject of
 /// `metrics`. The rows are sorted by the first metric, in descending order.
 fn top_table(rows: &[MetricsNow], metrics: &[Metric], names: &NodeNameTable) -> String {
-    let subject_kind = metrics.first().map(|metric| metric.subject_kind());
-    let value = |row: &MetricsNow, metric: Metric| {
-        row.values.iter().find(|sample| sample.metric == metric).map(|sample| sample.value)
-    };
-    let is_of_kind = |row: &&MetricsNow| {
-        subject_kind
-            == Some(if row.subject.node().is_some() {
-                MetricSubject::Node
-            } else {
-                MetricSubject::Agent
-            })
-    };
-    let mut rows: Vec<&MetricsNow> = rows.iter().filter(is_of_kind).collect();
-    let load = |row: &MetricsNow| metrics.first().and_then(|first| value(row, *first));
-    rows.sort_by(|a, b| load(b).unwrap_or(-1.0).total_cmp(&load(a).unwrap_or(-1.0)));
-    let cells = |row: &&MetricsNow| {
-        let agent = row.subject.agent().map(ToString::to_string);
-        let name_cells = match agent {
-            Some(agent) => vec![agent, names.of(row.node)],
+    let Some(&sort_metric) = metrics.first() else { return String::new() };
+    let subject_kind = sort_metric.subject_kind();
+
+    // Rows without a value go last.
+    let load = |row: &MetricsNow| value_of(row, sort_metric).unwrap_or(-1.0);
+    let mut shown: Vec<_> = rows.iter().filter(|row| kind_of(row) == subject_kind).collect();
+    shown.sort_by(|a, b| load(b).total_cmp(&load(a)));
+
+    let mut table_rows = Vec::new();
+    for row in shown {
+        let mut cells = match row.subject.agent() {
+            Some(agent) => vec![agent.to_string(), names.of(row.node)],
             None => vec![names.of(row.node)],
         };
-        let values = metrics.iter().map(|metric| format_value(*metric, value(row, *metric)));
-        name_cells.into_iter().chain(values).collect::<Vec<String>>()
-    };
+        for &metric in metrics {
+            cells.push(format_value(metric, value_of(row, metric)));
+        }
+        table_rows.push(cells);
+    }
+
     let titles: Vec<String> = metrics
         .iter()
         .map(|metric| format!(">{}", metric.name().trim_start_matches("agent_").to_uppercase()))
         .collect();
-    let name_titles = if subject_kind == Some(MetricSubject::Agent) {
-        vec!["AGENT", "NODE"]
-    } else {
-        vec!["NODE"]
-    };
-    let header: Vec<&str> =
-        name_titles.into_iter().chain(titles.iter().map(String::as_str)).collect();
-    table(&header, &rows.iter().map(cells).collect::<Vec<_>>())
+    let mut header =
+        if subject_kind == MetricSubject::Agent { vec!["AGENT", "NODE"] } else { vec!["NODE"] };
+    header.extend(titles.iter().map(String::as_str));
+
+    table(&header, &table_rows)
 }
 
+fn kind_of(row: &MetricsNow) -> MetricSubject {
+    if row.subject.node().is_some() { MetricSubject::Node } else { MetricSubject::Agent }
+}
+
+fn value_of(row: &MetricsNow, metric: Metric) -> Option<f32> {
+    row.values.iter().find(|sample| sample.metric == metric).map(|sample| sample.value)
+}
+
+/// Formats the mean values, with a row for each step of time and a column for each metric.
 fn series_table(response: &MetricsRead) -> String {
     let titles: Vec<String> =
         response.series.iter().map(|series| format!(">{}", series.metric.name())).collect();
-    let header: Vec<&str> = ["TIME"].into_iter().chain(titles.iter().map(String::as_str)).collect();
+    let mut header = vec!["TIME"];
+    header.extend(titles.iter().map(String::as_str));
+
     let steps = response.series.first().map_or(0, |series| series.mean.len());
-    let row = |step: usize| {
+    let mut rows = Vec::new();
+    for step in 0..steps {
         let offset_ms = u64::try_from(step).unwrap_or(0) * u64::from(response.step_s) * 1_000;
-        let values = response
-            .series
-            .iter()
-            .map(|series| format_value(series.metric, series.mean.get(step).copied().flatten()));
-        [text::format_time(Wall(response.from.0 + offset_ms))]
-            .into_iter()
-            .chain(values)
-            .collect::<Vec<_>>()
-    };
-    table(&header, &(0..steps).map(row).collect::<Vec<_>>())
+        let mut row = vec![text::format_time(Wall(response.from.0 + offset_ms))];
+        for series in &response.series {
+            let mean = series.mean.get(step).copied().flatten();
+            row.push(format_value(series.metric, mean));
+        }
+        rows.push(row);
+    }
+
+    table(&header, &rows)
 }
 
 /// Formats a value with its unit, or a dash for a missing value.
 fn format_value(metric: Metric, value: Option<f32>) -> String {
-    const BYTE_UNITS: [(f32, &str); 3] = [(1.074e9, "GiB"), (1.049e6, "MiB"), (1_024.0, "KiB")];
     let Some(value) = value else { return "-".to_owned() };
-    let format_bytes = |suffix: &str| {
-        let byte_unit = BYTE_UNITS.into_iter().find(|(size, _)| value >= *size);
-        byte_unit.map_or_else(
-            || format!("{value:.0} B{suffix}"),
-            |(size, unit)| format!("{:.1} {unit}{suffix}", value / size),
-        )
-    };
+
     match metric.unit() {
         MetricUnit::Percent => format!("{value:.1} %"),
-        MetricUnit::Bytes => format_bytes(""),
-        MetricUnit::BytesPerSecond => format_bytes("/s"),
+        MetricUnit::Bytes => format_bytes(value),
+        MetricUnit::BytesPerSecond => format!("{}/s", format_bytes(value)),
         MetricUnit::PerSecond => format!("{value:.1}/s"),
         // Metrics that agents report may be fractions.
         MetricUnit::Count if matches!(metric, Metric::Own(_)) => {
@@ -293,6 +319,18 @@ fn format_value(metric: Metric, value: Option<f32>) -> String {
     }
 }
 
+/// Formats a size in the largest unit that fits.
+fn format_bytes(bytes: f32) -> String {
+    const BYTE_UNITS: [(f32, &str); 3] = [(1.074e9, "GiB"), (1.049e6, "MiB"), (1_024.0, "KiB")];
+
+    for (size, unit) in BYTE_UNITS {
+        if bytes >= size {
+            return format!("{:.1} {unit}", bytes / size);
+        }
+    }
+    format!("{bytes:.0} B")
+}
+
 /// Resolves the agent, or else the node, that the arguments name.
 pub(super) async fn subject(
     client: &Client,
@@ -302,10 +340,9 @@ pub(super) async fn subject(
     if let Some(name) = agent {
         return Ok(Subject::Agent(name));
     }
-    let nodes = client.request(&ListNodes {}).await?;
-    let node_names: Vec<(NodeId, &str)> =
-        nodes.iter().map(|node| (node.id, node.name.as_str())).collect();
-    Ok(Subject::Node(find_node::node(node.unwrap_or_default(), &node_names)?))
+
+    let id = find_node::member(client, node.unwrap_or_default()).await?;
+    Ok(Subject::Node(id))
 }
 
 /// Returns the span and the step of a window, in seconds.

@@ -1,4 +1,7 @@
-//! Implements `covey model`.
+//! Implements `covey model`, which lists and uses the language models of the cluster.
+//!
+//! Each model is served by an agent. A *hosted* model is an API behind a URL; every other model
+//! runs on a computer of the cluster, which a user may have reserved.
 
 mod key;
 
@@ -17,7 +20,7 @@ use super::{
     model_copy, node,
     out::{Out, table},
     reserved,
-    text::NodeNameTable,
+    text::{NodeNameTable, or_dash},
 };
 
 pub(super) async fn run(client: &Client, out: &Out, verb: ModelVerb) -> CliResult<()> {
@@ -52,27 +55,34 @@ fn catalog_text(
         return "No models yet. Share the servers of this computer: covey apply --running"
             .to_owned();
     }
-    let row = |row: &ModelRow| {
-        vec![
-            row.model.clone(),
-            state_text(row).to_owned(),
-            row.agent.to_string(),
-            row.node.map_or_else(|| "-".to_owned(), |node| names.of(node)),
-            row.in_flight.to_string(),
-            row.tokens_per_s.map_or_else(|| "-".to_owned(), |speed| speed.to_string()),
-            row.context_tokens.map_or_else(|| "-".to_owned(), |tokens| tokens.to_string()),
-            notes_text(row, reservation_note(row, reserved, names).as_deref()),
-        ]
-    };
-    let rows: Vec<_> = catalog.models.iter().map(row).collect();
+
+    let rows: Vec<_> = catalog.models.iter().map(|row| model_cells(row, reserved, names)).collect();
     let head = ["MODEL", "STATE", "AGENT", "NODE", ">IN FLIGHT", ">TOKENS/s", ">CONTEXT", "NOTES"];
     let models = table(&head, &rows);
     if catalog.aliases.is_empty() {
         return models;
     }
-    let aliases = catalog.aliases.iter();
-    let rows: Vec<_> = aliases.map(|it| vec![it.name.clone(), it.models.join(", ")]).collect();
-    format!("{}\n\n{}", models.trim_end(), table(&["ALIAS", "MODELS"], &rows))
+
+    let aliases: Vec<_> = catalog
+        .aliases
+        .iter()
+        .map(|alias| vec![alias.name.clone(), alias.models.join(", ")])
+        .collect();
+    format!("{}\n\n{}", models.trim_end(), table(&["ALIAS", "MODELS"], &aliases))
+}
+
+fn model_cells(row: &ModelRow, reserved: &[ReservationView], names: &NodeNameTable) -> Vec<String> {
+    let reservation = reservation_note(row, reserved, names);
+    vec![
+        row.model.clone(),
+        state_text(row).to_owned(),
+        row.agent.to_string(),
+        or_dash(row.node.map(|node| names.of(node))),
+        row.in_flight.to_string(),
+        or_dash(row.tokens_per_s),
+        or_dash(row.context_tokens),
+        notes_text(row, reservation.as_deref()),
+    ]
 }
 
 fn state_text(row: &ModelRow) -> &'static str {
@@ -89,30 +99,48 @@ fn state_text(row: &ModelRow) -> &'static str {
     }
 }
 
-/// Names the holder of a model. The reservation of its computer precedes that of the model.
+/// Names the user for whom a model is reserved right now, if any.
 fn reservation_note(
     row: &ModelRow,
     reserved: &[ReservationView],
     names: &NodeNameTable,
 ) -> Option<String> {
-    let computer = ReservationTarget::Computer(row.node.filter(|_| !row.is_hosted)?);
-    let mut active = reserved.iter().filter(|view| view.phase == ReservationPhase::Active);
-    let of_computer = active.clone().find(|view| view.terms.target == computer);
-    let view =
-        of_computer.or_else(|| active.find(|view| view.terms.target.is_model(&row.model)))?;
+    if row.is_hosted {
+        return None;
+    }
+    let computer = ReservationTarget::Computer(row.node?);
+
+    // A reservation of the whole computer takes precedence over a reservation of the model.
+    let active: Vec<_> =
+        reserved.iter().filter(|view| view.phase == ReservationPhase::Active).collect();
+    let view = active
+        .iter()
+        .find(|view| view.terms.target == computer)
+        .or_else(|| active.iter().find(|view| view.terms.target.is_model(&row.model)))?;
+
     Some(format!("reserved {}", reserved::holder_text(view, names)))
 }
 
 fn notes_text(row: &ModelRow, reservation: Option<&str>) -> String {
-    let priority = match row.priority {
-        ServerPriority::Preferred => Some("preferred"),
-        ServerPriority::Fallback => Some("fallback"),
-        ServerPriority::Normal | ServerPriority::Separate => None,
-    };
-    let conflict = row.conflict.map(|conflict| match conflict {
-        NameConflict::Shadowed => "a local model has this name",
-        NameConflict::Differs => "files differ between servers",
-    });
-    let notes = [reservation, row.is_hosted.then_some("hosted"), priority, conflict];
-    notes.into_iter().flatten().collect::<Vec<_>>().join(", ")
+    let mut notes = Vec::new();
+    if let Some(reservation) = reservation {
+        notes.push(reservation);
+    }
+    if row.is_hosted {
+        notes.push("hosted");
+    }
+
+    match row.priority {
+        ServerPriority::Preferred => notes.push("preferred"),
+        ServerPriority::Fallback => notes.push("fallback"),
+        ServerPriority::Normal | ServerPriority::Separate => {}
+    }
+
+    match row.conflict {
+        Some(NameConflict::Shadowed) => notes.push("a local model has this name"),
+        Some(NameConflict::Differs) => notes.push("files differ between servers"),
+        None => {}
+    }
+
+    notes.join(", ")
 }

@@ -1,4 +1,7 @@
 //! Implements `covey model copy`, `copies` and `cancel`.
+//!
+//! These commands copy a language model from one computer of the cluster to others. The nodes do
+//! the copying, and continue if the command ends; the command only starts and watches the copies.
 
 use std::{
     path::{self, Path},
@@ -29,6 +32,8 @@ pub(super) async fn copy(client: &Client, out: &Out, args: ModelCopyArgs) -> Cli
     let ModelCopyArgs { model, to, from, detach } = args;
     let file = if from.is_none() { local_file(&model)? } else { None };
     let from = optional_member(client, from).await?;
+
+    // A receiver of `None` stands for this node.
     let mut receivers = Vec::new();
     for name in &to {
         receivers.push(Some(member(client, name).await?));
@@ -36,6 +41,7 @@ pub(super) async fn copy(client: &Client, out: &Out, args: ModelCopyArgs) -> Cli
     if receivers.is_empty() {
         receivers.push(None);
     }
+
     let names = node::names(client).await?;
     let mut copies = Vec::new();
     let mut last_error = None;
@@ -52,6 +58,8 @@ pub(super) async fn copy(client: &Client, out: &Out, args: ModelCopyArgs) -> Cli
                 client.request_within(&request, MAX_TIMEOUT).await
             }
         };
+
+        // A failure for one named receiver does not prevent the copies to the others.
         match (result, to) {
             (Ok(copy), _) => copies.push(copy),
             (Err(error), None) => return Err(error),
@@ -61,14 +69,20 @@ pub(super) async fn copy(client: &Client, out: &Out, args: ModelCopyArgs) -> Cli
             }
         }
     }
-    if let Some(error) = last_error.as_ref().filter(|_| copies.is_empty()) {
+
+    if copies.is_empty()
+        && let Some(error) = &last_error
+    {
+        // The errors are already printed as text, so only the JSON output is missing.
         out.json_error(error);
         return Err(CliError::Exit(1));
     }
+
     if !detach {
         follow(client, out, &mut copies, &names).await?;
     }
     out.result(&copies, || copy_table(&copies, &names));
+
     let has_failed = copies.iter().any(|copy| copy.state == ModelCopyState::Failed);
     if has_failed || last_error.is_some() { Err(CliError::Exit(1)) } else { Ok(()) }
 }
@@ -103,62 +117,78 @@ fn local_file(argument: &str) -> CliResult<Option<String>> {
     if !argument.to_ascii_lowercase().ends_with(".gguf") || !Path::new(argument).is_file() {
         return Ok(None);
     }
-    let path = path::absolute(argument);
-    let path = path.map_err(|source| CliError::Io { what: "find the file", source })?;
+
+    let path = path::absolute(argument)
+        .map_err(|source| CliError::Io { what: "find the file", source })?;
     Ok(Some(path.display().to_string()))
 }
 
-/// Updates `copies` until all have ended, and reports each change of a state and each tenth.
+/// Updates `copies` until all have ended, and prints the progress of a copy whenever it changes.
 async fn follow(
     client: &Client,
     out: &Out,
     copies: &mut [ModelCopyView],
     names: &NodeNameTable,
 ) -> CliResult<()> {
-    let is_pending =
-        |copy: &ModelCopyView| !matches!(copy.state, ModelCopyState::Done | ModelCopyState::Failed);
     let mut lines = vec![String::new(); copies.len()];
     out.note("The copy continues if you press Ctrl-C; `covey model copies` shows it.");
+
     while copies.iter().any(is_pending) {
         sleep(POLL_INTERVAL).await;
         let list = client.request(&ListModelCopies {}).await?;
+
         for (copy, last_line) in copies.iter_mut().zip(&mut lines) {
             if !is_pending(copy) {
                 continue;
             }
-            let is_same = |row: &&ModelCopyView| row.to == copy.to && row.model == copy.model;
-            if let Some(row) = list.copies.iter().find(is_same) {
+
+            let listed =
+                list.copies.iter().find(|row| row.to == copy.to && row.model == copy.model);
+            if let Some(row) = listed {
                 *copy = row.clone();
             } else if list.nodes.contains(&copy.to) {
+                // The receiver has answered, but no longer knows the copy.
                 copy.state = ModelCopyState::Failed;
                 copy.reason = Some("the copy was cancelled".to_owned());
             } else {
                 copy.state = ModelCopyState::Waiting;
                 copy.reason = Some("the receiving computer does not answer".to_owned());
             }
-            let reason = copy.reason.as_ref().map(|reason| format!(": {reason}"));
-            let line = format!(
-                "{}: {}, {} %{}",
-                names.of(copy.to),
-                state_label(copy.state),
-                percent(copy) / 10 * 10,
-                reason.unwrap_or_default()
-            );
+
+            let line = progress_line(copy, names);
             if is_pending(copy) && line != *last_line {
                 out.note(&line);
                 *last_line = line;
             }
         }
     }
+
     Ok(())
+}
+
+fn is_pending(copy: &ModelCopyView) -> bool {
+    !matches!(copy.state, ModelCopyState::Done | ModelCopyState::Failed)
+}
+
+/// Describes the progress in steps of ten percent, so that the line rarely changes.
+fn progress_line(copy: &ModelCopyView, names: &NodeNameTable) -> String {
+    let rounded_percent = percent(copy) / 10 * 10;
+    let line = format!("{}: {}, {rounded_percent} %", names.of(copy.to), state_label(copy.state));
+
+    match &copy.reason {
+        Some(reason) => format!("{line}: {reason}"),
+        None => line,
+    }
 }
 
 fn copy_table(copies: &[ModelCopyView], names: &NodeNameTable) -> String {
     if copies.is_empty() {
         return "No copies. Start one: covey model copy MODEL --to NODE".to_owned();
     }
-    let row = |copy: &ModelCopyView| {
-        vec![
+
+    let mut rows = Vec::new();
+    for copy in copies {
+        rows.push(vec![
             copy.model.clone(),
             names.of(copy.from),
             names.of(copy.to),
@@ -166,9 +196,9 @@ fn copy_table(copies: &[ModelCopyView], names: &NodeNameTable) -> String {
             format!("{} %", percent(copy)),
             format!("{} MiB", copy.total_bytes.div_ceil(1 << 20)),
             copy.reason.clone().or_else(|| copy.path.clone()).unwrap_or_default(),
-        ]
-    };
-    let rows: Vec<_> = copies.iter().map(row).collect();
+        ]);
+    }
+
     table(&["MODEL", "FROM", "TO", "STATE", ">DONE", ">SIZE", "DETAIL"], &rows)
 }
 

@@ -1,4 +1,8 @@
-//! Implements `covey move` and `covey node drain`, which wait for their results.
+//! Implements `covey move` and `covey node drain`.
+//!
+//! A move sends one agent to another node, and a drain moves all agents off a node. Both requests
+//! only state the goal, and the nodes then hand the agents over by themselves. The commands
+//! therefore poll the cluster until the goal is reached, or until they can tell why it is not.
 
 use std::{collections::BTreeMap, ops::ControlFlow, time::Duration};
 
@@ -49,6 +53,7 @@ pub(super) async fn relocate(client: &Client, out: &Out, args: MoveArgs) -> CliR
         let text = format!("{name} runs on any eligible node");
         return client.change(out, &MoveAgent { name, to: None, force }, &text).await;
     };
+
     let to = find_node::member(client, &node).await?;
     let position = newest_position(client).await?;
     client.request(&MoveAgent { name: name.clone(), to: Some(to), force }).await?;
@@ -56,6 +61,7 @@ pub(super) async fn relocate(client: &Client, out: &Out, args: MoveArgs) -> CliR
         out.done(&format!("moving {name} to {node}"));
         return Ok(());
     }
+
     poll_until(client, out, position, wait, |progress| progress.check_move(&name, to)).await?;
     out.done(&format!("{name} is on {node}"));
     Ok(())
@@ -65,10 +71,13 @@ pub(super) async fn relocate(client: &Client, out: &Out, args: MoveArgs) -> CliR
 pub(super) async fn drain(client: &Client, out: &Out, args: DrainArgs) -> CliResult<()> {
     let DrainArgs { node: node_name, deadline, force, wait } = args;
     let node = find_node::member(client, &node_name).await?;
-    let mut hosted_agents = client.request(&ListAgents {}).await?;
-    hosted_agents
-        .retain(|agent| agent.node == Some(node) && agent.phase == Some(AgentPhase::Running));
-    let hosted_agents: Vec<Name> = hosted_agents.into_iter().map(|agent| agent.id).collect();
+    let agents = client.request(&ListAgents {}).await?;
+    let hosted_agents: Vec<Name> = agents
+        .into_iter()
+        .filter(|agent| agent.node == Some(node) && agent.phase == Some(AgentPhase::Running))
+        .map(|agent| agent.id)
+        .collect();
+
     let position = newest_position(client).await?;
     let request = DrainNode { node, deadline_ms: deadline.map(text::millis), force };
     client.request_within(&request, client::MAX_TIMEOUT).await?;
@@ -76,30 +85,45 @@ pub(super) async fn drain(client: &Client, out: &Out, args: DrainArgs) -> CliRes
         out.done(&format!("draining {node_name}; `covey node ls` shows the progress"));
         return Ok(());
     }
-    let nodes = client.request(&ListNodes {}).await?;
-    let drain =
-        nodes.into_iter().find(|view| view.id == node).and_then(|view| view.scheduling?.drain);
-    let remaining_ms = drain.map_or(0, |drain| drain.deadline.0.saturating_sub(clock::wall().0));
-    let limit = wait.unwrap_or(Duration::from_millis(remaining_ms) + DRAIN_MARGIN);
+
+    let remaining = time_until_deadline(client, node).await?;
+    let limit = wait.unwrap_or(remaining + DRAIN_MARGIN);
+
+    // A drain retries failed hand-overs, so only a lasting failure ends the wait.
     let mut failing_since = BTreeMap::new();
     let check = |progress: &Progress| {
         let now = Instant::now();
         for (name, reason) in progress.stuck_on(node) {
-            if now - *failing_since.entry(name.clone()).or_insert(now) >= HAND_OVER_FAILURE_TIMEOUT
-            {
+            let first_failure = *failing_since.entry(name.clone()).or_insert(now);
+            if now - first_failure >= HAND_OVER_FAILURE_TIMEOUT {
                 return ControlFlow::Break(Err(format!(
-                    "{name} is still on {node_name}: {reason}; the drain continues until its deadline, \
-                     unless `covey node uncordon` ends it"
+                    "{name} is still on {node_name}: {reason}; the drain continues until its \
+                     deadline, unless `covey node uncordon` ends it"
                 )));
             }
         }
         progress.check_drain(node, &hosted_agents)
     };
+
     poll_until(client, out, position, limit, check).await?;
     out.done(&format!("drained {node_name}"));
     Ok(())
 }
 
+/// Returns the time that the drain of `node` has left, or zero if the node is not draining.
+async fn time_until_deadline(client: &Client, node: NodeId) -> CliResult<Duration> {
+    let nodes = client.request(&ListNodes {}).await?;
+    let view = nodes.into_iter().find(|view| view.id == node);
+    let Some(drain) = view.and_then(|view| view.scheduling?.drain) else {
+        return Ok(Duration::ZERO);
+    };
+
+    let remaining_ms = drain.deadline.0.saturating_sub(clock::wall().0);
+    Ok(Duration::from_millis(remaining_ms))
+}
+
+/// Returns the current end of the event log. Callers read it before their request, so that they
+/// see every later failure and no earlier one.
 async fn newest_position(client: &Client) -> CliResult<String> {
     let request = FollowEvents { position: FollowEvents::NEWEST.into(), limit: None, wait_ms: 0 };
     Ok(client.request(&request).await?.position)
@@ -117,26 +141,30 @@ async fn poll_until(
     let start = Instant::now();
     let mut progress = Progress::default();
     let mut last_message = String::new();
+
     loop {
         let request = FollowEvents { position, limit: Some(EventQuery::MAX_LIMIT), wait_ms: 0 };
         let page = client.request(&request).await?;
         position = page.position;
         for event in &page.events {
-            if let EventKind::HandOverFailed { name, reason, .. } = event.payload.base_kind() {
-                progress.failures.insert(name.clone(), reason.clone());
-            }
-            if let EventKind::AgentExited { name, reason, next: AgentPhase::Failed } =
-                event.payload.base_kind()
-            {
-                progress.exits.insert((name.clone(), event.origin), reason.to_string());
+            match event.payload.base_kind() {
+                EventKind::HandOverFailed { name, reason, .. } => {
+                    progress.failures.insert(name.clone(), reason.clone());
+                }
+                EventKind::AgentExited { name, reason, next: AgentPhase::Failed } => {
+                    progress.exits.insert((name.clone(), event.origin), reason.to_string());
+                }
+                _ => {}
             }
         }
         progress.agents = client.request(&ListAgents {}).await?;
         progress.nodes = client.request(&ListNodes {}).await?;
+
         let awaited_condition = match check(&progress) {
             ControlFlow::Break(result) => return result.map_err(CliError::Failed),
             ControlFlow::Continue(text) => text,
         };
+
         if start.elapsed() >= limit {
             return Err(CliError::TimedOut(format!("timed out: {awaited_condition}")));
         }
@@ -154,58 +182,92 @@ impl Progress {
         let Some(target) = self.nodes.iter().find(|node| node.id == to) else {
             return ControlFlow::Break(Err("the node is no member any more".to_owned()));
         };
-        let matches_name =
-            |agent: &&AgentView| agent.id == *name || agent.replica_of.as_ref() == Some(name);
-        let mut agents = self.agents.iter().filter(matches_name).filter(|agent| agent.should_run);
-        let Some(agent) = agents.find(|agent| agent.node != Some(to) || !has_started(agent)) else {
+
+        let pending = self.agents.iter().find(|agent| {
+            let is_named = agent.id == *name || agent.replica_of.as_ref() == Some(name);
+            let has_arrived = agent.node == Some(to) && has_started(agent);
+            is_named && agent.should_run && !has_arrived
+        });
+        let Some(agent) = pending else {
             return ControlFlow::Break(Ok(()));
         };
+
+        match self.move_failure(agent, target) {
+            Some(reason) => ControlFlow::Break(Err(reason)),
+            None => ControlFlow::Continue(describe_state(agent)),
+        }
+    }
+
+    /// Explains why the move of `agent` to `target` has failed; `None` if it may still succeed.
+    fn move_failure(&self, agent: &AgentView, target: &NodeView) -> Option<String> {
         let name = &agent.id;
         let node = &target.name;
-        let has_ended = matches!(agent.phase, Some(AgentPhase::Failed | AgentPhase::BackingOff));
-        ControlFlow::Break(Err(if let Some(reason) = self.failures.get(name) {
-            format!("{name} did not move to {node}: {reason}")
-        } else if matches!(target.state, NodeState::Down | NodeState::Left | NodeState::Sleeping) {
+
+        if let Some(reason) = self.failures.get(name) {
+            return Some(format!("{name} did not move to {node}: {reason}"));
+        }
+
+        if matches!(target.state, NodeState::Down | NodeState::Left | NodeState::Sleeping) {
             let state = text::node_state(target.state);
-            format!("{name} did not move: {node} is {state}; the preference for {node} stays")
-        } else if has_ended && agent.node.is_none_or(|node| node == to) {
-            text::describe_exit(name, text::agent_state(agent), agent.last_exit.as_ref())
-        } else if let Some(reason) = self.exits.get(&(name.clone(), to)) {
-            format!("{name} did not move to {node}: {reason}; the preference for {node} stays")
-        } else {
-            return ControlFlow::Continue(describe_state(agent));
-        }))
+            return Some(format!(
+                "{name} did not move: {node} is {state}; the preference for {node} stays"
+            ));
+        }
+
+        let has_ended = matches!(agent.phase, Some(AgentPhase::Failed | AgentPhase::BackingOff));
+        if has_ended && agent.node.is_none_or(|host| host == target.id) {
+            let state = text::agent_state(agent);
+            return Some(text::describe_exit(name, state, agent.last_exit.as_ref()));
+        }
+
+        let reason = self.exits.get(&(name.clone(), target.id))?;
+        Some(format!("{name} did not move to {node}: {reason}; the preference for {node} stays"))
     }
 
     /// Returns the agents on `node` whose hand-over has failed, with the reasons.
-    fn stuck_on(&self, node: NodeId) -> impl Iterator<Item = (&Name, &String)> {
-        let view = self.nodes.iter().find(|view| view.id == node);
-        let drain = view.and_then(|view| view.scheduling.as_ref()?.drain.as_ref());
-        let drain_failures = drain.into_iter().flat_map(|drain| &drain.failed);
-        drain_failures.map(|failure| (&failure.name, &failure.reason)).chain(&self.failures).filter(
-            move |(name, _)| {
-                let is_stuck = |agent: &AgentView| {
-                    agent.node.is_none_or(|host| host == node) && agent.moving_to.is_none()
-                };
-                self.agents
-                    .iter()
-                    .any(|agent| agent.id == **name && agent.should_run && is_stuck(agent))
-            },
-        )
+    fn stuck_on(&self, node: NodeId) -> Vec<(&Name, &String)> {
+        // Failures are known both from the state of the drain and from the events.
+        let mut failures = Vec::new();
+        if let Some(view) = self.nodes.iter().find(|view| view.id == node)
+            && let Some(scheduling) = &view.scheduling
+            && let Some(drain) = &scheduling.drain
+        {
+            for failure in &drain.failed {
+                failures.push((&failure.name, &failure.reason));
+            }
+        }
+        for (name, reason) in &self.failures {
+            failures.push((name, reason));
+        }
+
+        failures.retain(|&(name, _)| self.is_stuck(name, node));
+        failures
+    }
+
+    /// Returns `true` if the agent `name` should run, but has neither reached a node other than
+    /// `node` nor is on its way to one.
+    fn is_stuck(&self, name: &Name, node: NodeId) -> bool {
+        self.agents.iter().any(|agent| {
+            let is_elsewhere = agent.node.is_some_and(|host| host != node);
+            agent.id == *name && agent.should_run && !is_elsewhere && agent.moving_to.is_none()
+        })
     }
 
     /// Checks if the drain of `node` is complete: no agent is left on it, and `hosted_agents`,
     /// which ran there, have started elsewhere.
     fn check_drain(&self, node: NodeId, hosted_agents: &[Name]) -> WaitOutcome {
         let view = self.nodes.iter().find(|view| view.id == node);
-        if view.and_then(|view| view.scheduling.as_ref()?.drain.as_ref()).is_none() {
+        let drain = view.and_then(|view| view.scheduling.as_ref()?.drain.as_ref());
+        if drain.is_none() {
             return ControlFlow::Break(Err("the drain was ended".to_owned()));
         }
-        let is_pending = |agent: &&AgentView| {
+
+        let pending = self.agents.iter().find(|agent| {
             let has_to_start = hosted_agents.contains(&agent.id) && agent.should_run;
-            agent.node == Some(node) || has_to_start && !has_started(agent)
-        };
-        match self.agents.iter().find(is_pending) {
+            agent.node == Some(node) || (has_to_start && !has_started(agent))
+        });
+
+        match pending {
             None => ControlFlow::Break(Ok(())),
             Some(agent) if agent.phase == Some(AgentPhase::Failed) && agent.node != Some(node) => {
                 let text = text::describe_exit(&agent.id, "failed", agent.last_exit.as_ref());

@@ -1,11 +1,15 @@
-//! Implements `covey name`.
+//! Implements `covey name`, the commands of the name registry.
+//!
+//! The registry maps each name to the node that holds it, together with metadata that can be
+//! searched. Names are divided into namespaces, whose *backend* decides whether a name stays local,
+//! is replicated, or is granted by consensus.
 
 mod group;
 mod watch;
 
 use covey_node::control::{
-    ApiError, CountNames, Deregister, DeregisterMatching, ListNodes, Lookup, NameOutcomes,
-    NameToRegister, Register, SetName, WaitForName,
+    CountNames, Deregister, DeregisterMatching, Lookup, NameOutcomes, NameToRegister, Register,
+    SetName, WaitForName,
 };
 use covey_node_logic::name_registry::{NameQuery, NameTerm, NameView};
 use covey_types::{Name, metadata::Metadata};
@@ -72,11 +76,14 @@ async fn register(
     meta: &[(String, String)],
 ) -> CliResult<()> {
     let metadata = metadata(meta);
-    let claim = |name: &Name| NameToRegister { name: name.clone(), metadata: metadata.clone() };
-    let claims = names.iter().map(claim).collect();
+    let claims = names
+        .iter()
+        .map(|name| NameToRegister { name: name.clone(), metadata: metadata.clone() })
+        .collect();
     let reply = client.request(&Register { names: claims, holder }).await?;
     out.result(&reply, || outcomes_text(&names, &reply));
-    let refused_count = reply.outcomes.iter().flatten().count();
+
+    let refused_count = reply.outcomes.iter().filter(|refusal| refusal.is_some()).count();
     if refused_count > 0 {
         let total = names.len();
         return Err(CliError::Failed(format!(
@@ -96,41 +103,50 @@ fn metadata(meta: &[(String, String)]) -> Metadata {
 }
 
 fn outcomes_text(names: &[Name], reply: &NameOutcomes) -> String {
-    let line = |((name, outcome), fencing_token): ((&Name, &Option<ApiError>), &Option<u64>)| {
-        match outcome {
+    // The reply has an outcome and a token for each name, in the order of the request.
+    let results = reply.outcomes.iter().zip(&reply.tokens);
+
+    let mut lines = Vec::new();
+    for (name, (refusal, fencing_token)) in names.iter().zip(results) {
+        lines.push(match refusal {
             None => format!("{name}  registered{}", token_suffix(*fencing_token)),
             Some(error) => format!("{name}  {}", error.why),
-        }
-    };
-    let outcomes = names.iter().zip(&reply.outcomes).zip(&reply.tokens);
-    outcomes.map(line).collect::<Vec<_>>().join("\n")
+        });
+    }
+
+    lines.join("\n")
 }
 
 async fn lookup(client: &Client, out: &Out, name: Name, linearizable: bool) -> CliResult<()> {
     let holder = client.request(&Lookup { name: name.clone(), linearizable }).await?;
     let names = node::names(client).await?;
-    match holder {
-        None if !out.json => Err(CliError::Failed(format!("no node holds {name}"))),
-        None => {
+
+    let Some(owner) = holder else {
+        if out.json {
+            // Scripts get `null` as the result.
             out.result(&holder, String::new);
-            Err(CliError::Failed(format!("no node holds {name}")))
         }
-        Some(owner) => {
-            out.result(&holder, || {
-                let token = token_suffix(owner.token);
-                format!("{}  {}{token}", names.of(owner.node), owner.node)
-            });
-            if let (false, Some(index)) = (out.json, owner.index) {
-                out.note(&format!("at log index {index}"));
-            }
-            Ok(())
-        }
+        return Err(CliError::Failed(format!("no node holds {name}")));
+    };
+
+    out.result(&holder, || {
+        let token = token_suffix(owner.token);
+        format!("{}  {}{token}", names.of(owner.node), owner.node)
+    });
+    if !out.json
+        && let Some(index) = owner.index
+    {
+        out.note(&format!("at log index {index}"));
     }
+    Ok(())
 }
 
 /// Formats the fencing token of a name from the consensus backend.
 fn token_suffix(token: Option<u64>) -> String {
-    token.map_or_else(String::new, |token| format!("  token {token}"))
+    match token {
+        Some(token) => format!("  token {token}"),
+        None => String::new(),
+    }
 }
 
 async fn search(client: &Client, out: &Out, query: NameQuery) -> CliResult<()> {
@@ -140,10 +156,14 @@ async fn search(client: &Client, out: &Out, query: NameQuery) -> CliResult<()> {
         let lines: Vec<_> = page.names.iter().map(|view| line(view, &names)).collect();
         if lines.is_empty() { "No matching names.".to_owned() } else { lines.join("\n") }
     });
-    if let (false, Some(next)) = (out.json, page.next) {
+    if out.json {
+        return Ok(());
+    }
+
+    if let Some(next) = page.next {
         out.note(&format!("next page: --after {next}"));
     }
-    if !(out.json || page.indexed) {
+    if !page.indexed {
         out.note("slow search: no index covers these filters");
     }
     Ok(())
@@ -156,33 +176,46 @@ fn line(view: &NameView, names: &NodeNameTable) -> String {
 
 /// Formats metadata on one line.
 fn fields(metadata: &Metadata) -> String {
-    let field = |(field, values): (&String, &covey_types::metadata::MetadataValues)| {
-        format!("{field}={}", values.0.join(","))
-    };
-    metadata.iter().map(field).collect::<Vec<_>>().join(" ")
+    metadata
+        .iter()
+        .map(|(field, values)| format!("{field}={}", values.0.join(",")))
+        .collect::<Vec<_>>()
+        .join(" ")
 }
 
 /// Converts the filter arguments into search terms.
 async fn search_terms(client: &Client, args: TermArgs) -> CliResult<Vec<NameTerm>> {
-    let on = match &args.on {
-        Some(text) => {
-            let nodes = client.request(&ListNodes {}).await?;
-            let node = find_node::node(text, &find_node::named(&nodes))?;
-            Some(NameTerm::Node { node })
-        }
-        None => None,
-    };
-    let capabilities = args.capability;
-    let between = |field, min, max| NameTerm::Between { field, min, max };
-    Ok(on
-        .into_iter()
-        .chain(args.namespace.map(|namespace| NameTerm::Namespace { namespace }))
-        .chain(args.prefix.map(|prefix| NameTerm::Prefix { prefix }))
-        .chain((!capabilities.is_empty()).then_some(NameTerm::Capabilities { all: capabilities }))
-        .chain(args.kind.map(|kind| NameTerm::Kind { kind }))
-        .chain(args.state.map(|state| NameTerm::State { state }))
-        .chain(args.equals.into_iter().map(|(field, value)| NameTerm::Equals { field, value }))
-        .chain(args.min.into_iter().map(|(field, min)| between(field, Some(min), None)))
-        .chain(args.max.into_iter().map(|(field, max)| between(field, None, Some(max))))
-        .collect())
+    let mut terms = Vec::new();
+    if let Some(name_or_id) = &args.on {
+        let node = find_node::member(client, name_or_id).await?;
+        terms.push(NameTerm::Node { node });
+    }
+    if let Some(namespace) = args.namespace {
+        terms.push(NameTerm::Namespace { namespace });
+    }
+    if let Some(prefix) = args.prefix {
+        terms.push(NameTerm::Prefix { prefix });
+    }
+
+    if !args.capability.is_empty() {
+        terms.push(NameTerm::Capabilities { all: args.capability });
+    }
+    if let Some(kind) = args.kind {
+        terms.push(NameTerm::Kind { kind });
+    }
+    if let Some(state) = args.state {
+        terms.push(NameTerm::State { state });
+    }
+
+    for (field, value) in args.equals {
+        terms.push(NameTerm::Equals { field, value });
+    }
+    for (field, min) in args.min {
+        terms.push(NameTerm::Between { field, min: Some(min), max: None });
+    }
+    for (field, max) in args.max {
+        terms.push(NameTerm::Between { field, min: None, max: Some(max) });
+    }
+
+    Ok(terms)
 }

@@ -1,4 +1,7 @@
 //! Implements `covey node` and `covey status`.
+//!
+//! On its own, `covey node` runs a node without a window. With a verb, it inspects or manages the
+//! members of the cluster. Other commands also use this module to fetch the names of the members.
 
 mod exposure;
 mod headless;
@@ -17,11 +20,11 @@ use covey_node::control::{
     SetPortable, SetPrograms, SetRole, WakeNode, WhatIfLost,
 };
 use covey_node_logic::{
-    node::{FailoverTargetView, FreezeView, NetworkView, NodeView, StatusView},
+    node::{FreezeView, NetworkView, NodeView, StatusView},
     problems::{ProblemView, Remedy},
 };
 use covey_os::clock;
-use covey_types::{agent::ProgramPolicy, certificate::Role};
+use covey_types::{Wall, agent::ProgramPolicy, certificate::Role};
 
 pub(super) use self::{headless::termination_signal, shutdown::stop};
 use super::{
@@ -39,6 +42,7 @@ pub(super) async fn run(selector: &NodeSelector, out: &Out, args: NodeArgs) -> C
     let Some(verb) = args.verb else {
         return Box::pin(headless::run(selector.options()?, args, out)).await;
     };
+
     match verb {
         NodeVerb::Ls => members(&selector.client()?, out).await,
         NodeVerb::Show { node } => show(&selector.client()?, out, node.as_deref()).await,
@@ -124,27 +128,38 @@ pub(super) fn problem_lines(problem: &ProblemView) -> Vec<String> {
     }
 
     let kind_label = if problem.is_notice() { "notice " } else { "problem" };
-    let since = problem.since.map(|since| format!(" (since {})", text::format_time(since)));
-    let mut lines = vec![format!("{kind_label}   {}{}", problem.text, since.unwrap_or_default())];
+    let since = match problem.since {
+        Some(since) => format!(" (since {})", text::format_time(since)),
+        None => String::new(),
+    };
+    let mut lines = vec![format!("{kind_label}   {}{since}", problem.text)];
     if !problem.detail.is_empty() {
         lines.push(format!("          {}", problem.detail));
     }
-    lines.extend(problem.remedies.iter().map(|Remedy { label, line, snapshot_taken, .. }| {
-        let snapshot = |taken| format!(" from the snapshot of {}", text::format_time(taken));
-        format!("          {label}{}: {line}", snapshot_taken.map(snapshot).unwrap_or_default())
-    }));
+
+    for Remedy { label, line, snapshot_taken, .. } in &problem.remedies {
+        let snapshot = match snapshot_taken {
+            Some(taken) => format!(" from the snapshot of {}", text::format_time(*taken)),
+            None => String::new(),
+        };
+        lines.push(format!("          {label}{snapshot}: {line}"));
+    }
+
     lines
 }
 
+/// Formats the status: first everything that needs a person, then the figures of the cluster.
 pub(super) fn status_text(status: &StatusView) -> String {
     let StatusView { node, name, cluster, cluster_name, role, version, .. } = status;
     let mut lines = vec![status.headline.clone(), status.summary.clone(), String::new()];
+
     lines.extend(status.problems.iter().flat_map(problem_lines));
-    lines.extend(status.questions.iter().map(|question| {
+    for question in &status.questions {
         let id = question.id;
         let text = question.text.as_str();
-        format!("question  {id}: {text} (`covey question answer {id}`)")
-    }));
+        lines.push(format!("question  {id}: {text} (`covey question answer {id}`)"));
+    }
+
     lines.extend([
         format!("node      {name}  {}  {}, version {version}", node.short(), text::role(*role)),
         format!("cluster   {cluster_name}  {}", cluster.short()),
@@ -153,6 +168,7 @@ pub(super) fn status_text(status: &StatusView) -> String {
         format!("in sync   {} of {} nodes", status.converged, status.nodes_alive),
         format!("messages  {} a second", status.messages_per_s),
     ]);
+
     if status.nodes_known > 1 {
         lines.push(format!("witness   {}", status.witness.description()));
     }
@@ -173,19 +189,26 @@ pub(super) fn status_text(status: &StatusView) -> String {
                 .into(),
         );
     }
+
     lines.join("\n")
 }
 
 /// Prints the member that `text` names; `None` selects this node.
 async fn show(client: &Client, out: &Out, text: Option<&str>) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
-    let id = text.map(|text| find_node::node(text, &find_node::named(&nodes))).transpose()?;
-    let node = nodes.iter().find(|node| id.map_or(node.this, |id| node.id == id));
-    let node = node.ok_or_else(|| CliError::Failed("the node is no member".to_owned()))?;
+    let found = match text {
+        Some(text) => {
+            let id = find_node::node(text, &find_node::named(&nodes))?;
+            nodes.iter().find(|node| node.id == id)
+        }
+        None => nodes.iter().find(|node| node.this),
+    };
+    let node = found.ok_or_else(|| CliError::Failed("the node is no member".to_owned()))?;
+
     out.result(node, || {
-        let lines =
-            [node_table(std::slice::from_ref(node))].into_iter().chain(sensors::lines(node));
-        lines.collect::<Vec<_>>().join("\n")
+        let mut lines = vec![node_table(std::slice::from_ref(node))];
+        lines.extend(sensors::lines(node));
+        lines.join("\n")
     });
     Ok(())
 }
@@ -199,41 +222,43 @@ pub(super) async fn members(client: &Client, out: &Out) -> CliResult<()> {
     Ok(())
 }
 
+fn node_row(node: &NodeView, now: Wall) -> Vec<String> {
+    let portable = if node.away {
+        "away"
+    } else if node.portable {
+        "yes"
+    } else {
+        "-"
+    };
+    let price = node.ask.map(|ask| thousandths(u64::from(ask.get())));
+    let round_trip = node.link.map(|link| Duration::from_micros(link.rtt_us.into()));
+    let labels: Vec<_> = node.labels.iter().map(|(key, value)| format!("{key}={value}")).collect();
+
+    vec![
+        if node.this { format!("{} (this)", node.name) } else { node.name.clone() },
+        node.id.short(),
+        text::node_state(node.state).to_owned(),
+        text::ago(now, node.since),
+        text::role(node.role).to_owned(),
+        portable.to_owned(),
+        node.agents.to_string(),
+        format!("{}%", node.cpu_percent),
+        format!("{}/{}", node.used_mib, node.memory_mib),
+        sensors::gpu_load(node),
+        sensors::disk_share(node),
+        sensors::temperature(node.temperature_c),
+        text::or_dash(price),
+        text::or_dash(round_trip.map(text::span)),
+        text::programs(node.programs).to_owned(),
+        format!("{}/{}", node.os, node.arch),
+        if node.version.is_empty() { "-".to_owned() } else { node.version.clone() },
+        if labels.is_empty() { "-".to_owned() } else { labels.join(",") },
+    ]
+}
+
 pub(super) fn node_table(nodes: &[NodeView]) -> String {
     let now = clock::wall();
-    let row = |node: &NodeView| {
-        let labels: Vec<_> =
-            node.labels.iter().map(|(key, value)| format!("{key}={value}")).collect();
-        vec![
-            if node.this { format!("{} (this)", node.name) } else { node.name.clone() },
-            node.id.short(),
-            text::node_state(node.state).to_owned(),
-            text::ago(now, node.since),
-            text::role(node.role).to_owned(),
-            match (node.portable, node.away) {
-                (_, true) => "away",
-                (true, false) => "yes",
-                (false, false) => "-",
-            }
-            .to_owned(),
-            node.agents.to_string(),
-            format!("{}%", node.cpu_percent),
-            format!("{}/{}", node.used_mib, node.memory_mib),
-            sensors::gpu_load(node),
-            sensors::disk_share(node),
-            sensors::temperature(node.temperature_c),
-            node.ask.map_or_else(|| "-".to_owned(), |ask| thousandths(u64::from(ask.get()))),
-            node.link.map_or_else(
-                || "-".to_owned(),
-                |link| text::span(Duration::from_micros(link.rtt_us.into())),
-            ),
-            text::programs(node.programs).to_owned(),
-            format!("{}/{}", node.os, node.arch),
-            if node.version.is_empty() { "-".to_owned() } else { node.version.clone() },
-            if labels.is_empty() { "-".to_owned() } else { labels.join(",") },
-        ]
-    };
-    let rows: Vec<_> = nodes.iter().map(row).collect();
+    let rows: Vec<_> = nodes.iter().map(|node| node_row(node, now)).collect();
     table(
         &[
             "NAME", "ID", "STATE", ">SINCE", "ROLE", "PORTABLE", ">AGENTS", ">CPU", ">MIB", ">GPU",
@@ -293,34 +318,31 @@ async fn set_home(client: &Client, out: &Out, request: SetHome) -> CliResult<()>
     client.change(out, &request, text).await
 }
 
-async fn revoke(client: &Client, out: &Out, text: &str, force: bool) -> CliResult<()> {
-    let nodes = client.request(&ListNodes {}).await?;
-    let node = find_node::node(text, &find_node::named(&nodes))?;
-    let text = format!("removed {text} ({}) from the cluster", node.short());
-    // A running node hands its agents over first.
+async fn revoke(client: &Client, out: &Out, member: &str, force: bool) -> CliResult<()> {
+    let node = find_node::member(client, member).await?;
+
+    // This can take long, because a running node hands its agents over first.
     client.request_within(&RevokeMember { node, force, lost: false }, client::MAX_TIMEOUT).await?;
-    out.done(&text);
+    out.done(&format!("removed {member} ({}) from the cluster", node.short()));
     Ok(())
 }
 
 async fn replace_token(client: &Client, out: &Out) -> CliResult<()> {
-    // The token is not printed, because output may end in a journal.
+    // The token is not printed, because the output may end up in a log.
     client.request(&ReplaceToken {}).await?;
     out.done("replaced the access token; `covey open` opens the panel with the new one");
     Ok(())
 }
 
-async fn set_role(client: &Client, out: &Out, text: &str, role: Role) -> CliResult<()> {
-    let nodes = client.request(&ListNodes {}).await?;
-    let node = find_node::node(text, &find_node::named(&nodes))?;
-    let text = format!("changed the role of {text} ({}) to {}", node.short(), text::role(role));
+async fn set_role(client: &Client, out: &Out, member: &str, role: Role) -> CliResult<()> {
+    let node = find_node::member(client, member).await?;
+    let text = format!("changed the role of {member} ({}) to {}", node.short(), text::role(role));
     client.change(out, &SetRole { node, role }, &text).await
 }
 
-async fn wake(client: &Client, out: &Out, text: &str) -> CliResult<()> {
-    let nodes = client.request(&ListNodes {}).await?;
-    let node = find_node::node(text, &find_node::named(&nodes))?;
-    let text = format!("sent a wake-up signal to {text}; `covey node ls` shows when it is up");
+async fn wake(client: &Client, out: &Out, member: &str) -> CliResult<()> {
+    let node = find_node::member(client, member).await?;
+    let text = format!("sent a wake-up signal to {member}; `covey node ls` shows when it is up");
     client.change(out, &WakeNode { node }, &text).await
 }
 
@@ -333,30 +355,32 @@ async fn log(
     search: Option<String>,
 ) -> CliResult<()> {
     let node = match text {
-        Some(text) => {
-            find_node::node(text, &find_node::named(&client.request(&ListNodes {}).await?))?
-        }
+        Some(text) => find_node::member(client, text).await?,
         None => client.request(&GetStatus {}).await?.node,
     };
+
     let request = ReadNodeLog { node, lines: Some(lines), search };
     client.show(out, &request, |lines| lines.join("\n")).await
 }
 
-/// Prints the fail-over target of each agent of a node.
+/// Prints where each agent of a node would run if that node were lost.
 async fn what_if(client: &Client, out: &Out, text: &str) -> CliResult<()> {
     let nodes = client.request(&ListNodes {}).await?;
     let node = find_node::node(text, &find_node::named(&nodes))?;
     let targets = client.request(&WhatIfLost { node }).await?;
     let names = NodeNameTable(nodes.into_iter().map(|node| (node.id, node.name)).collect());
+
     out.result(&targets, || {
         if targets.is_empty() {
             return format!("{text} runs no agents");
         }
-        let row = |target: &FailoverTargetView| {
-            let to = target.to.map_or_else(|| "-".to_owned(), |node| names.of(node));
-            vec![target.agent.to_string(), to, target.waiting.join("; ")]
-        };
-        table(&["AGENT", "NEW NODE", "REASON"], &targets.iter().map(row).collect::<Vec<_>>())
+
+        let mut rows = Vec::new();
+        for target in &targets {
+            let to = text::or_dash(target.to.map(|node| names.of(node)));
+            rows.push(vec![target.agent.to_string(), to, target.waiting.join("; ")]);
+        }
+        table(&["AGENT", "NEW NODE", "REASON"], &rows)
     });
     Ok(())
 }

@@ -1,4 +1,8 @@
 //! Terminal output: results to standard output, progress and errors to standard error.
+//!
+//! Every command prints through `Out`, which chooses between text and JSON. Much of the output
+//! comes from other machines, such as names and the output of jobs, so control characters are made
+//! harmless before they reach a terminal.
 
 use std::{
     borrow::Cow,
@@ -22,7 +26,7 @@ use super::CliError;
 /// Writer for results, progress and errors.
 #[derive(Debug)]
 pub(super) struct Out {
-    /// Results are printed as JSON.
+    /// Whether results are printed as JSON.
     pub(super) json: bool,
     /// `true` once a write of output has failed.
     closed: AtomicBool,
@@ -62,6 +66,7 @@ impl Out {
         let mut stdout = io::stdout().lock();
         let text =
             if stdout.is_terminal() { Cow::Owned(escape(text)) } else { Cow::Borrowed(text) };
+
         if writeln!(stdout, "{text}").and_then(|()| stdout.flush()).is_err() {
             self.closed.store(true, Ordering::Relaxed);
         }
@@ -95,17 +100,23 @@ impl Out {
     /// Prints progress or a hint to standard error.
     pub(super) fn note(&self, text: &str) {
         // A failure of standard error cannot be reported anywhere.
-        drop(writeln!(io::stderr().lock(), "{}", clean_lines(text)));
+        let _ = writeln!(io::stderr().lock(), "{}", clean_lines(text));
     }
 
     /// Asks a question on standard error; returns `true` if the answer is yes.
     pub(super) fn confirm(&self, question: &str) -> bool {
         let mut stderr = io::stderr().lock();
         let question = clean_lines(question);
-        let prompt_result = write!(stderr, "{question} [y/N] ").and_then(|()| stderr.flush());
+        if write!(stderr, "{question} [y/N] ").is_err() || stderr.flush().is_err() {
+            return false;
+        }
+
         let mut answer = String::new();
-        let read_result = prompt_result.and_then(|()| io::stdin().read_line(&mut answer));
-        read_result.is_ok() && ["y", "yes"].contains(&answer.trim().to_lowercase().as_str())
+        if io::stdin().read_line(&mut answer).is_err() {
+            return false;
+        }
+
+        matches!(answer.trim().to_lowercase().as_str(), "y" | "yes")
     }
 
     /// Writes output of a job: unchanged, or to a terminal without its control sequences.
@@ -130,6 +141,7 @@ impl Out {
         if !self.json || self.has_document.load(Ordering::Relaxed) {
             return;
         }
+
         let mut fields = Map::new();
         fields.insert("code".to_owned(), error.code().into());
         fields.insert("message".to_owned(), failure(error).trim_start_matches("covey: ").into());
@@ -138,6 +150,7 @@ impl Out {
         {
             fields.extend(details);
         }
+
         self.text(&json!({ "error": fields }).to_string());
     }
 
@@ -160,16 +173,30 @@ impl TerminalFilter {
         target.flush()
     }
 
-    /// Returns the text of the next `bytes`. Carriage returns stay, because progress bars need them.
+    /// Returns the next `bytes` of the stream as text without control sequences.
     fn apply(&mut self, bytes: &[u8]) -> String {
         self.pending.extend_from_slice(bytes);
-        let tail = self.pending.utf8_chunks().last().map(|chunk| chunk.invalid());
-        let is_incomplete =
-            |tail: &&[u8]| str::from_utf8(tail).is_err_and(|error| error.error_len().is_none());
-        let complete_len = self.pending.len() - tail.filter(is_incomplete).map_or(0, <[u8]>::len);
+        let complete_len = self.pending.len() - self.incomplete_len();
         let complete: Vec<u8> = self.pending.drain(..complete_len).collect();
-        let plain = |part: &str| ansi::strip(part).replace(ansi::is_control, "\u{fffd}");
-        String::from_utf8_lossy(&complete).split('\r').map(plain).collect::<Vec<_>>().join("\r")
+
+        // Carriage returns are kept, because progress bars need them.
+        String::from_utf8_lossy(&complete)
+            .split('\r')
+            .map(|part| ansi::strip(part).replace(ansi::is_control, "\u{fffd}"))
+            .collect::<Vec<_>>()
+            .join("\r")
+    }
+
+    /// Returns the number of bytes at the end of `pending` that begin an unfinished character.
+    fn incomplete_len(&self) -> usize {
+        let Some(last_chunk) = self.pending.utf8_chunks().last() else { return 0 };
+
+        let tail = last_chunk.invalid();
+        match str::from_utf8(tail) {
+            // An error without a length means that the input ended too early.
+            Err(error) if error.error_len().is_none() => tail.len(),
+            _ => 0,
+        }
     }
 }
 
@@ -181,6 +208,7 @@ pub(super) fn failure(error: &CliError) -> String {
         text = format!("{text}: {cause}");
         source = cause.source();
     }
+
     if let CliError::Refused(refusal) = error
         && matches!(refusal.cause, ErrorCode::DataAtRisk { .. })
     {
@@ -192,29 +220,47 @@ pub(super) fn failure(error: &CliError) -> String {
         // The command that the error suggests lacks `--data`, and would act on the default profile.
         text = format!("{text}\nhere: covey --data \"{}\" node store quarantine", folder.display());
     }
+
     clean_lines(&text)
 }
 
 /// Formats a table with aligned columns; columns whose title starts with `>` are right-aligned.
 pub(super) fn table(head: &[&str], rows: &[Vec<String>]) -> String {
     let titles = head.iter().map(|title| title.trim_start_matches('>').to_owned()).collect();
-    let clean_row = |row: &Vec<String>| row.iter().map(|cell| clean(cell)).collect();
-    let lines: Vec<Vec<String>> = [titles].into_iter().chain(rows.iter().map(clean_row)).collect();
-    let width = |column: usize| {
-        let cells = lines.iter().filter_map(|line| line.get(column));
-        cells.map(|cell| cell.width()).max().unwrap_or(0)
-    };
-    let columns: Vec<(usize, bool)> =
-        head.iter().enumerate().map(|(i, title)| (width(i), title.starts_with('>'))).collect();
-    let pad = |(cell, (width, is_right_aligned)): (&String, &(usize, bool))| {
-        let space = " ".repeat(width.saturating_sub(cell.width()));
-        if *is_right_aligned { format!("{space}{cell}") } else { format!("{cell}{space}") }
-    };
-    let text = |line: &Vec<String>| {
-        let cells: Vec<_> = line.iter().zip(&columns).map(pad).collect();
-        cells.join("  ").trim_end().to_owned()
-    };
-    lines.iter().map(text).collect::<Vec<_>>().join("\n")
+    let mut grid: Vec<Vec<String>> = vec![titles];
+    for row in rows {
+        grid.push(row.iter().map(|cell| clean(cell)).collect());
+    }
+
+    let mut columns = Vec::new();
+    for (index, title) in head.iter().enumerate() {
+        let cells = grid.iter().filter_map(|row| row.get(index));
+        let width = cells.map(|cell| cell.width()).max().unwrap_or(0);
+        columns.push(TableColumn { width, is_right_aligned: title.starts_with('>') });
+    }
+
+    let mut lines = Vec::new();
+    for row in &grid {
+        let cells: Vec<_> =
+            row.iter().zip(&columns).map(|(cell, column)| column.pad(cell)).collect();
+        lines.push(cells.join("  ").trim_end().to_owned());
+    }
+
+    lines.join("\n")
+}
+
+/// Layout of one column of a table.
+struct TableColumn {
+    /// Width of the widest cell on the terminal, where some characters take two positions.
+    width: usize,
+    is_right_aligned: bool,
+}
+
+impl TableColumn {
+    fn pad(&self, cell: &str) -> String {
+        let space = " ".repeat(self.width.saturating_sub(cell.width()));
+        if self.is_right_aligned { format!("{space}{cell}") } else { format!("{cell}{space}") }
+    }
 }
 
 /// Applies [`clean`] to each line.
@@ -231,14 +277,18 @@ pub(super) fn clean(text: &str) -> String {
 /// Writes control characters as the escapes of JSON, so that a JSON document keeps its value. The
 /// carriage returns that end the lines of CSV are left out.
 fn escape(text: &str) -> String {
-    let escape_character = |character: char| {
+    let text = text.trim_end_matches('\r').replace("\r\n", "\n");
+
+    let mut escaped = String::new();
+    for character in text.chars() {
         if ansi::is_control(character) {
-            format!("\\u{:04x}", u32::from(character))
+            escaped.push_str(&format!("\\u{:04x}", u32::from(character)));
         } else {
-            character.to_string()
+            escaped.push(character);
         }
-    };
-    text.trim_end_matches('\r').replace("\r\n", "\n").chars().map(escape_character).collect()
+    }
+
+    escaped
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Node of the package `covey-headless`, which runs as the user `covey`.
+//! Finds the node that the Linux package `covey-headless` runs as the system user `covey`.
 //!
 //! Commands of a user without a data folder go to that node, so that `sudo covey status` works.
 
@@ -21,8 +21,8 @@ pub(super) fn is_enabled() -> bool {
     Path::new(ENABLED_UNIT).exists() && Path::new(HOME).exists()
 }
 
-/// Returns `true` if the node of the package takes the place of the one in `own_folder`. An existing
-/// folder is never replaced, because its node may belong to another cluster.
+/// Returns `true` if commands should go to the package's node instead of a node in `own_folder`.
+/// An existing folder always takes precedence, because its node may belong to another cluster.
 pub(super) fn replaces(own_folder: &Path) -> bool {
     !own_folder.starts_with(HOME) && matches!(own_folder.try_exists(), Ok(false))
 }
@@ -34,6 +34,7 @@ pub(super) fn data_folder() -> CliResult<PathBuf> {
         let text = "the node of this computer runs as the user covey: repeat the command with sudo";
         return Err(CliError::Failed(text.to_owned()));
     }
+
     Ok(folder)
 }
 

@@ -1,4 +1,9 @@
 //! Implements the commands for joining a cluster and admitting nodes.
+//!
+//! There are two ways into a cluster. A node can send a *join request* to a member, its *host*.
+//! Both computers then show a code, which a person compares and confirms on each side. Or a member
+//! creates an *invite*, a link that admits a node without further approval. An invite that admits
+//! any number of nodes is called a join key.
 
 use std::{
     io::{self, IsTerminal as _},
@@ -53,9 +58,11 @@ pub(super) fn nearby_text(pairing: &PairingView) -> String {
                 address: covey join 192.168.1.7"
             .to_owned();
     }
+
     let now = clock::wall();
-    let row = |node: &covey_node_logic::pairing::NearbyView| {
-        vec![
+    let mut rows = Vec::new();
+    for node in &pairing.nearby {
+        rows.push(vec![
             node.name.clone(),
             node.node.short(),
             node.cluster_name.clone(),
@@ -64,9 +71,9 @@ pub(super) fn nearby_text(pairing: &PairingView) -> String {
             node.version.clone(),
             text::discovery_method(node.discovered_by).to_owned(),
             text::ago(now, node.seen),
-        ]
-    };
-    let rows: Vec<_> = pairing.nearby.iter().map(row).collect();
+        ]);
+    }
+
     table(&["NAME", "ID", "CLUSTER", ">NODES", "OS", "VERSION", "FOUND BY", ">SEEN"], &rows)
 }
 
@@ -80,29 +87,30 @@ pub(super) async fn requests(client: &Client, out: &Out) -> CliResult<()> {
 pub(super) fn requests_text(pairing: &PairingView) -> String {
     let now = clock::wall();
     let mut parts = Vec::new();
+
     if pairing.requests.is_empty() {
         parts.push("No join requests.".to_owned());
     } else {
-        let row = |request: &RequestView| {
-            vec![
-                request.name.clone(),
-                request.node.short(),
-                code(&request.digits, &request.words),
-                text::ago(request.expires, now),
-            ]
-        };
-        let rows: Vec<_> = pairing.requests.iter().map(row).collect();
+        let mut rows = Vec::new();
+        for request in &pairing.requests {
+            let code = code(&request.digits, &request.words);
+            let time_left = text::ago(request.expires, now);
+            rows.push(vec![request.name.clone(), request.node.short(), code, time_left]);
+        }
         parts.push(table(&["NAME", "ID", "CODE", ">LEFT"], &rows));
     }
+
     if !pairing.invites.is_empty() {
-        let row = |invite: &covey_node_logic::pairing::InviteView| {
+        let mut rows = Vec::new();
+        for invite in &pairing.invites {
             let time_left = text::ago(invite.expires, now);
             let admits = if invite.reusable { "any number" } else { "one" }.to_owned();
-            vec![invite.id.clone(), admits, text::role(invite.role).to_owned(), time_left]
-        };
-        let rows: Vec<_> = pairing.invites.iter().map(row).collect();
+            let role = text::role(invite.role).to_owned();
+            rows.push(vec![invite.id.clone(), admits, role, time_left]);
+        }
         parts.push(table(&["INVITE", "ADMITS", "ROLE", ">LEFT"], &rows));
     }
+
     parts.join("\n\n")
 }
 
@@ -130,6 +138,7 @@ pub(super) async fn ask(client: &Client, out: &Out, args: AskArgs) -> CliResult<
     if args.plan {
         return show_plan(client, out).await;
     }
+
     let pairing = client.request(&GetPairing {}).await?;
     let nearby: Vec<_> =
         pairing.nearby.iter().map(|node| (node.node, node.name.as_str())).collect();
@@ -148,6 +157,7 @@ async fn wait_until_nearby(client: &Client, out: &Out, node: NodeId) -> CliResul
             ControlFlow::Continue("the other node has not responded yet".to_owned())
         }
     };
+
     match wait::until(client, out, &Topic::Pairing, HELLO_TIMEOUT, check_nearby).await {
         Ok(()) | Err(CliError::TimedOut(_)) => Ok(()),
         Err(error) => Err(error),
@@ -167,41 +177,58 @@ async fn send_join_request(
         out.done("offered the membership: a user there requests it, in the panel or a terminal");
         return Ok(());
     }
+
     warn_of_lost_state(client, out).await?;
     client.request(&RequestJoin { node }).await?;
-    let check_code = |pairing: &TopicTable<PairingView>| match join_request_state(pairing, node) {
-        Some(Ok(request)) if request.digits.is_some() => {
-            ControlFlow::Break(Ok(Some(request.clone())))
-        }
-        Some(Ok(_)) => ControlFlow::Continue("the other node has not answered yet".to_owned()),
-        Some(Err(error)) => ControlFlow::Break(Err(error)),
-        // The request was answered before this check.
-        None if !pairing.rows.is_empty() => ControlFlow::Break(Ok(None)),
-        None => ControlFlow::Continue("the join request is not sent yet".to_owned()),
+    let Some(own_request) = wait_for_code(client, out, node).await? else {
+        // Without a code no person is involved: a join key has admitted this node meanwhile.
+        return wait_until_joined(client, out, node, PERSON_TIMEOUT).await;
     };
-    let own_request = wait::until(client, out, &Topic::Pairing, CODE_TIMEOUT, check_code).await?;
-    let has_code = own_request.is_some();
-    if let Some(OwnRequestView { name, digits, words, .. }) = own_request {
-        let digits = digits.unwrap_or_default();
+
+    let OwnRequestView { name, digits, words, .. } = own_request;
+    let digits = digits.unwrap_or_default();
+    let code = code(&digits, &words);
+
+    // Only one JSON document may be printed, and after a wait that document is the membership.
+    let prints_json_later = out.json && wait_for_answer;
+    if wait_for_answer && !out.json && io::stdin().is_terminal() {
+        confirm_in_terminal(client, out, &name, &code).await?;
+    } else if !prints_json_later {
         let reply = serde_json::json!({ "node": node, "digits": digits, "words": words });
-        let code = code(&digits, &words);
-        if wait_for_answer && !out.json && io::stdin().is_terminal() {
-            confirm_in_terminal(client, out, &name, &code).await?;
-        } else if !(out.json && wait_for_answer) {
-            out.result(&reply, || {
-                format!(
-                    "Compare this code with the one on {name}:\n\n  {code}\n\nIf they match, accept \
-                     on both computers: covey accept {digits}\nIf they differ, someone may be \
-                     intercepting: covey node withdraw"
-                )
-            });
-        }
+        out.result(&reply, || {
+            format!(
+                "Compare this code with the one on {name}:\n\n  {code}\n\nIf they match, accept \
+                 on both computers: covey accept {digits}\nIf they differ, someone may be \
+                 intercepting: covey node withdraw"
+            )
+        });
     }
-    // Without a code no person is involved: a join key has admitted this node meanwhile.
-    if has_code && !wait_for_answer {
+
+    if !wait_for_answer {
         return Ok(());
     }
     wait_until_joined(client, out, node, PERSON_TIMEOUT).await
+}
+
+/// Waits until the join request to `host` has a code. Returns `None` if the request is gone.
+async fn wait_for_code(
+    client: &Client,
+    out: &Out,
+    host: NodeId,
+) -> CliResult<Option<OwnRequestView>> {
+    wait::until(client, out, &Topic::Pairing, CODE_TIMEOUT, |pairing: &TopicTable<PairingView>| {
+        match join_request_state(pairing, host) {
+            Some(Ok(request)) if request.digits.is_some() => {
+                ControlFlow::Break(Ok(Some(request.clone())))
+            }
+            Some(Ok(_)) => ControlFlow::Continue("the other node has not answered yet".to_owned()),
+            Some(Err(error)) => ControlFlow::Break(Err(error)),
+            // The request was answered before this check.
+            None if !pairing.rows.is_empty() => ControlFlow::Break(Ok(None)),
+            None => ControlFlow::Continue("the join request is not sent yet".to_owned()),
+        }
+    })
+    .await
 }
 
 /// Asks the user to compare the code, and confirms or withdraws the join request.
@@ -210,6 +237,7 @@ async fn confirm_in_terminal(client: &Client, out: &Out, host: &str, code: &str)
         client.request(&Withdraw {}).await?;
         return Err(CliError::Failed("the join request was withdrawn".to_owned()));
     }
+
     client.request(&ConfirmCode {}).await?;
     out.note(&format!("waiting until {host} accepts the request"));
     Ok(())
@@ -225,8 +253,11 @@ async fn wait_until_joined(
     let check_refusal = |pairing: &TopicTable<PairingView>| match join_request_state(pairing, host)
     {
         Some(Err(error)) => ControlFlow::Break(Err(error)),
-        Some(Ok(_)) | None => ControlFlow::Continue(String::new()),
+        _ => ControlFlow::Continue(String::new()),
     };
+
+    // The watch for a refusal has the longer limit, so that a timeout comes from the other branch,
+    // which can say what it was waiting for.
     tokio::select! {
         result = wait_for_member(client, out, host, limit) => result,
         refusal = wait::until(client, out, &Topic::Pairing, limit * 2, check_refusal) => refusal,
@@ -241,14 +272,14 @@ async fn wait_for_member(
     host: NodeId,
     limit: Duration,
 ) -> CliResult<()> {
-    let check_member = |nodes: &TopicTable<NodeView>| {
+    wait::until(client, out, &Topic::Nodes, limit, |nodes: &TopicTable<NodeView>| {
         if nodes.rows.values().any(|node| node.id == host) {
             ControlFlow::Break(Ok(()))
         } else {
             ControlFlow::Continue("the other node has not accepted the request yet".to_owned())
         }
-    };
-    wait::until(client, out, &Topic::Nodes, limit, check_member).await
+    })
+    .await
 }
 
 /// Prints the cluster and the role of this node.
@@ -265,13 +296,12 @@ fn join_request_state(
     pairing: &TopicTable<PairingView>,
     node: NodeId,
 ) -> Option<CliResult<&OwnRequestView>> {
-    let request = pairing
-        .rows
-        .values()
-        .next()?
-        .own_request
-        .as_ref()
-        .filter(|request| request.node == node)?;
+    let view = pairing.rows.values().next()?;
+    let request = view.own_request.as_ref()?;
+    if request.node != node {
+        return None;
+    }
+
     Some(match request.phase {
         OwnRequestPhase::Sent | OwnRequestPhase::Waiting => Ok(request),
         OwnRequestPhase::Refused { reason } => {
@@ -295,6 +325,8 @@ pub(super) async fn withdraw(client: &Client, out: &Out) -> CliResult<()> {
     client.change(out, &Withdraw {}, "join request withdrawn").await
 }
 
+/// Implements `covey accept`, which a person runs on both computers. On the joining node it
+/// confirms the code, and on the host it admits the request that `text` names.
 pub(super) async fn accept(
     client: &Client,
     out: &Out,
@@ -303,10 +335,11 @@ pub(super) async fn accept(
 ) -> CliResult<()> {
     let pairing = client.request(&GetPairing {}).await?;
     let digits = digits_of(text);
-    let is_confirmed_by_code = |own_request: &OwnRequestView| {
-        own_request.unconfirmed && own_request.digits.as_ref() == Some(&digits)
-    };
-    if let Some(own_request) = pairing.own_request.filter(is_confirmed_by_code) {
+
+    if let Some(own_request) = &pairing.own_request
+        && own_request.unconfirmed
+        && own_request.digits.as_ref() == Some(&digits)
+    {
         if role.is_some() {
             return Err(CliError::Usage("--role applies to computers that join this one".into()));
         }
@@ -314,6 +347,7 @@ pub(super) async fn accept(
         out.done(&format!("confirmed the code of {}", own_request.name));
         return Ok(());
     }
+
     let request = find_request(text, &pairing.requests)?;
     let role = role_or_default(client, role).await?;
     client.request(&Accept { node: request.node, role: Some(role) }).await?;
@@ -321,6 +355,7 @@ pub(super) async fn accept(
     if request.progress != RequestProgress::Confirmed {
         out.note(&format!("{} joins once the code is confirmed there", request.name));
     }
+
     let nodes = client.request(&ListNodes {}).await?;
     if nodes.iter().any(|node| node.this && node.programs == ProgramPolicy::Cluster) {
         out.note(
@@ -345,8 +380,8 @@ async fn role_or_default(client: &Client, role: Option<Role>) -> CliResult<Role>
 
 pub(super) async fn refuse(client: &Client, out: &Out, text: &str) -> CliResult<()> {
     let request = resolve_request(client, text).await?;
-    let text = format!("declined {}", request.name);
-    client.change(out, &Refuse { node: request.node }, &text).await
+    let confirmation = format!("declined {}", request.name);
+    client.change(out, &Refuse { node: request.node }, &confirmation).await
 }
 
 /// Resolves a join request by its code, or by the name or id prefix of its node.
@@ -360,19 +395,22 @@ pub(super) fn find_request<'a>(
     requests: &'a [RequestView],
 ) -> CliResult<&'a RequestView> {
     let digits = digits_of(text);
-    let by_code = |request: &&RequestView| digits.len() == 6 && request.digits == digits;
-    if let Some(request) = requests.iter().find(by_code) {
+    if digits.len() == 6
+        && let Some(request) = requests.iter().find(|request| request.digits == digits)
+    {
         return Ok(request);
     }
+
     if requests.is_empty() {
         return Err(CliError::Failed("there are no join requests".to_owned()));
     }
+
     let node_names: Vec<_> =
         requests.iter().map(|request| (request.node, request.name.as_str())).collect();
     let node = find_node::node(text, &node_names)?;
-    let missing_error =
-        || CliError::Failed(format!("there is no join request from node {}", node.short()));
-    requests.iter().find(|request| request.node == node).ok_or_else(missing_error)
+    requests.iter().find(|request| request.node == node).ok_or_else(|| {
+        CliError::Failed(format!("there is no join request from node {}", node.short()))
+    })
 }
 
 pub(super) async fn invite(
@@ -385,6 +423,7 @@ pub(super) async fn invite(
     let ttl_ms = ttl.map(text::millis);
     let invite = client.request(&Invite { role, ttl_ms, reusable }).await?;
     out.result(&invite, || invite.link.clone());
+
     if !out.json {
         let (count, usage) = if reusable {
             ("any number of nodes", "on each machine: `join_key` in covey.toml, or covey join LINK")
@@ -410,13 +449,16 @@ pub(super) async fn uninvite(
     client.change(out, &RevokeInvite { id, all }, text).await
 }
 
+/// Implements `covey join`, whose target is either an invite link or the address of a member.
 pub(super) async fn join(client: &Client, out: &Out, args: JoinArgs) -> CliResult<()> {
-    let Some(target) = args.target.filter(|_| !args.plan) else {
-        return show_plan(client, out).await;
+    let target = match args.target {
+        Some(target) if !args.plan => target,
+        _ => return show_plan(client, out).await,
     };
     if !target.trim().starts_with("covey:") {
         return join_by_address(client, out, target, args.wait).await;
     }
+
     if args.wait {
         return Err(CliError::Usage(
             "--wait requires an address: an invite needs no approval".into(),
@@ -426,6 +468,7 @@ pub(super) async fn join(client: &Client, out: &Out, args: JoinArgs) -> CliResul
     if client.request(&GetStatus {}).await?.cluster == link.key.cluster {
         return print_existing_membership(client, out).await;
     }
+
     warn_of_lost_state(client, out).await?;
     let host = client.request_within(&Join { link: target }, CODE_TIMEOUT * 2).await?.node;
     wait_until_joined(client, out, host, CODE_TIMEOUT).await
@@ -439,9 +482,11 @@ async fn join_by_address(
     wait_for_answer: bool,
 ) -> CliResult<()> {
     let host = client.request(&Dial { address }).await?.node;
-    if client.request(&ListNodes {}).await?.iter().any(|node| node.id == host) {
+    let members = client.request(&ListNodes {}).await?;
+    if members.iter().any(|node| node.id == host) {
         return print_existing_membership(client, out).await;
     }
+
     wait_until_nearby(client, out, host).await?;
     send_join_request(client, out, host, wait_for_answer).await
 }

@@ -1,4 +1,7 @@
 //! Implements `covey problem`.
+//!
+//! A problem is a state that needs a person, and it stays open until its cause is gone. These
+//! commands list and dismiss problems, show the rules that raise them, and test the notifications.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -38,6 +41,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<ProblemVerb>) -
         Some(ProblemVerb::Test) => {
             let outcomes = client.request(&TestAlertTargets {}).await?;
             out.result(&outcomes, || outcome_table(&outcomes));
+
             let failed = outcomes.iter().filter(|outcome| outcome.error.is_some()).count();
             if failed > 0 {
                 let total = outcomes.len();
@@ -45,6 +49,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<ProblemVerb>) -
             }
         }
     }
+
     Ok(())
 }
 
@@ -52,6 +57,8 @@ pub(super) async fn run(client: &Client, out: &Out, verb: Option<ProblemVerb>) -
 async fn find(client: &Client, words: &str) -> CliResult<ProblemKey> {
     let mut problems = client.request(&GetStatus {}).await?.problems;
     problems.retain(|problem| problem.text.to_lowercase().contains(&words.to_lowercase()));
+
+    // An exact match wins, because one sentence may be part of another.
     if problems.iter().any(|problem| problem.text == words) {
         problems.retain(|problem| problem.text == words);
     }
@@ -76,6 +83,7 @@ fn list_text(problems: &[ProblemView]) -> String {
     if problems.is_empty() {
         return "No problems.".to_owned();
     }
+
     problems.iter().flat_map(problem_lines).collect::<Vec<_>>().join("\n")
 }
 
@@ -83,29 +91,30 @@ fn outcome_table(outcomes: &[AlertTargetOutcome]) -> String {
     if outcomes.is_empty() {
         return "No addresses; set them with `covey setting set alerts.notify=...`.".to_owned();
     }
-    let row = |outcome: &AlertTargetOutcome| {
+
+    let mut rows = Vec::new();
+    for outcome in outcomes {
         let result = outcome.error.clone().unwrap_or_else(|| "delivered".to_owned());
-        vec![outcome.target.clone(), result]
-    };
-    table(&["ADDRESS", "OUTCOME"], &outcomes.iter().map(row).collect::<Vec<_>>())
+        rows.push(vec![outcome.target.clone(), result]);
+    }
+
+    table(&["ADDRESS", "OUTCOME"], &rows)
 }
 
 fn rules_text(rules: &[AlertRuleRow]) -> String {
-    let span = |ms: u64| text::span(Duration::from_millis(ms));
-    let row = |rule: &AlertRuleRow| {
-        let threshold =
-            |value: Option<f32>| value.map_or_else(|| "-".to_owned(), |value| value.to_string());
+    let mut rows = Vec::new();
+    for rule in rules {
         let enabled = if rule.enabled { "yes" } else { "no" };
-        vec![
+        rows.push(vec![
             rule.rule.name().to_owned(),
             enabled.to_owned(),
-            threshold(rule.raise),
-            span(rule.raise_after_ms),
-            threshold(rule.clear),
-            span(rule.clear_after_ms),
+            text::or_dash(rule.raise),
+            text::span(Duration::from_millis(rule.raise_after_ms)),
+            text::or_dash(rule.clear),
+            text::span(Duration::from_millis(rule.clear_after_ms)),
             rule.definition.clone().or_else(|| rule.setting.clone()).unwrap_or_default(),
-        ]
-    };
-    let rows: Vec<_> = rules.iter().map(row).collect();
+        ]);
+    }
+
     table(&["RULE", "ENABLED", ">RAISES AT", "FOR", ">CLEARS BELOW", "FOR", "SETTING"], &rows)
 }

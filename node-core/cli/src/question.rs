@@ -1,9 +1,12 @@
-//! Implements `covey question`: questions to people.
+//! Implements `covey question`, with which scripts ask people, and people answer.
+//!
+//! A question asks for an approval, a choice among options, or the fields of a form. It can be
+//! answered in the window, on a paired phone, or on the command line.
 
 use std::time::Duration;
 
 use covey_cluster_logic::questions::{AnswerForm, QuestionState, QuestionView};
-use covey_node::control::{AnswerQuestion, AskPerson, GetSession, ListNodes, ListQuestions};
+use covey_node::control::{AnswerQuestion, AskPerson, GetSession, ListQuestions};
 use serde_json::Value;
 
 use crate::{
@@ -32,22 +35,23 @@ pub(super) async fn run(client: &Client, out: &Out, verb: QuestionVerb) -> CliRe
 /// Asks a question to people, and prints the answer, or the default after a timeout.
 async fn ask(client: &Client, out: &Out, args: QuestionArgs) -> CliResult<()> {
     let QuestionArgs { question, options, schema, default, timeout, to, role, key } = args;
+
     // Only the variant matters: the form is used to parse `--default`.
-    let form = match (&schema, options.is_empty()) {
-        (Some(_), _) => AnswerForm::Fields { schema: String::new() },
-        (None, true) => AnswerForm::Approval,
-        (None, false) => AnswerForm::Choice { options: Vec::new() },
+    let form = if schema.is_some() {
+        AnswerForm::Fields { schema: String::new() }
+    } else if options.is_empty() {
+        AnswerForm::Approval
+    } else {
+        AnswerForm::Choice { options: Vec::new() }
     };
+
     let node = match to {
-        Some(to) => {
-            let nodes = client.request(&ListNodes {}).await?;
-            Some(find_node::node(&to, &find_node::named(&nodes))?)
-        }
+        Some(to) => Some(find_node::member(client, &to).await?),
         None => None,
     };
     let request = AskPerson {
         question,
-        options: (!options.is_empty()).then_some(options),
+        options: if options.is_empty() { None } else { Some(options) },
         schema,
         default: default.map(|text| parse(&form, &text)).transpose()?,
         timeout_ms: Some(text::millis(timeout)),
@@ -62,10 +66,12 @@ async fn ask(client: &Client, out: &Out, args: QuestionArgs) -> CliResult<()> {
         let text = format!("nobody answered question {} in time", view.id);
         return Err(CliError::TimedOut(text));
     };
+
     if view.state == QuestionState::Expired {
         out.note(&format!("nobody answered question {} in time: the default counts", view.id));
     }
     out.result(&view, || answer_text(answer));
+
     // Exit with 1 on a rejection, so that `covey question ask … && next` stops.
     let is_rejected = *answer == Value::Bool(false) || answer.as_str().is_some_and(is_rejection);
     if is_rejected { Err(CliError::Exit(1)) } else { Ok(()) }
@@ -73,15 +79,17 @@ async fn ask(client: &Client, out: &Out, args: QuestionArgs) -> CliResult<()> {
 
 async fn answer(client: &Client, out: &Out, question: u64, text: &str) -> CliResult<()> {
     let questions = client.request(&ListQuestions { question: Some(question) }).await?;
-    let view = questions.iter().find(|view| view.id == question);
-    let missing_error = || CliError::Failed(format!("there is no question {question}"));
-    let answer = parse(&view.ok_or_else(missing_error)?.form, text)?;
+    let Some(view) = questions.iter().find(|view| view.id == question) else {
+        return Err(CliError::Failed(format!("there is no question {question}")));
+    };
+    let answer = parse(&view.form, text)?;
 
     client.request_within(&AnswerQuestion { question, answer }, ANSWER_TIMEOUT).await?;
     out.done(&format!("answered question {question}"));
     Ok(())
 }
 
+/// Prints all questions, followed by the background that a person needs for each open question.
 async fn list(client: &Client, out: &Out) -> CliResult<()> {
     let questions = client.request(&ListQuestions { question: None }).await?;
     let names = node::names_for(client, out).await?;
@@ -95,6 +103,7 @@ async fn list(client: &Client, out: &Out) -> CliResult<()> {
         {
             texts.extend(briefing(&view, &names));
         }
+
         if !texts.is_empty() {
             paragraphs.push(format!("Question {}:\n{}", question.id, texts.join("\n\n")));
         }
@@ -108,38 +117,46 @@ fn question_table(questions: &[QuestionView], names: &NodeNameTable) -> String {
     if questions.is_empty() {
         return "No questions yet. Ask one: covey question ask --help".to_owned();
     }
-    let row = |question: &QuestionView| {
-        let state = match question.state {
-            QuestionState::Open => "open",
-            QuestionState::Answered => "answered",
-            QuestionState::Expired => "expired",
-            QuestionState::Withdrawn => "withdrawn",
-        };
-        let node = || names.of(question.by);
-        let answer = match (&question.answer, question.state) {
-            (Some(answer), _) => answer_text(answer),
-            (None, QuestionState::Open) => choices(&question.form),
-            (None, QuestionState::Answered | QuestionState::Expired | QuestionState::Withdrawn) => {
-                "none".to_owned()
-            }
-        };
-        vec![
-            question.id.to_string(),
-            state.to_owned(),
-            question.agent.as_ref().map_or_else(node, ToString::to_string),
-            text::format_time(question.deadline),
-            question.text.clone(),
-            answer,
-            match (question.answered_by, &question.answered_on) {
-                (Some(node), Some(device)) => format!("{device}, through {}", names.of(node)),
-                (Some(node), None) => names.of(node),
-                (None, _) => String::new(),
-            },
-        ]
-    };
-    let rows: Vec<_> = questions.iter().map(row).collect();
+
+    let rows: Vec<_> = questions.iter().map(|question| question_row(question, names)).collect();
     let head = [">NUMBER", "STATE", "ASKED BY", "DEADLINE", "QUESTION", "ANSWER", "BY"];
     table(&head, &rows)
+}
+
+fn question_row(question: &QuestionView, names: &NodeNameTable) -> Vec<String> {
+    let state = match question.state {
+        QuestionState::Open => "open",
+        QuestionState::Answered => "answered",
+        QuestionState::Expired => "expired",
+        QuestionState::Withdrawn => "withdrawn",
+    };
+    let asked_by = match &question.agent {
+        Some(agent) => agent.to_string(),
+        None => names.of(question.by),
+    };
+
+    let answer = match (&question.answer, question.state) {
+        (Some(answer), _) => answer_text(answer),
+        (None, QuestionState::Open) => choices(&question.form),
+        (None, QuestionState::Answered | QuestionState::Expired | QuestionState::Withdrawn) => {
+            "none".to_owned()
+        }
+    };
+    let answered_by = match (question.answered_by, &question.answered_on) {
+        (Some(node), Some(device)) => format!("{device}, through {}", names.of(node)),
+        (Some(node), None) => names.of(node),
+        (None, _) => String::new(),
+    };
+
+    vec![
+        question.id.to_string(),
+        state.to_owned(),
+        asked_by,
+        text::format_time(question.deadline),
+        question.text.clone(),
+        answer,
+        answered_by,
+    ]
 }
 
 /// Lists the possible answers to an open question.
@@ -156,9 +173,7 @@ fn answer_text(answer: &Value) -> String {
         Value::Bool(true) => "approved".to_owned(),
         Value::Bool(false) => "rejected".to_owned(),
         Value::String(option) => option.clone(),
-        fields @ (Value::Null | Value::Number(_) | Value::Array(_) | Value::Object(_)) => {
-            fields.to_string()
-        }
+        fields => fields.to_string(),
     }
 }
 

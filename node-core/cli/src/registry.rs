@@ -1,4 +1,4 @@
-//! Implements `covey registry`.
+//! Implements `covey registry`, which stores logins for container registries as secrets.
 
 use covey_node::control::{LogInToRegistry, RemoveSecret};
 use covey_runner::RegistryLogin;
@@ -18,9 +18,10 @@ pub(super) async fn run(client: &Client, out: &Out, verb: RegistryVerb) -> CliRe
             log_in(client, out, registry_host(&registry), user).await
         }
         RegistryVerb::Logout { registry } => {
-            let name = login_secret(registry_host(&registry));
-            let name =
-                name.ok_or_else(|| CliError::Usage(format!("{registry} is no host name")))?;
+            let Some(name) = login_secret(registry_host(&registry)) else {
+                return Err(CliError::Usage(format!("{registry} is no host name")));
+            };
+
             client.request(&RemoveSecret { name }).await?;
             out.done(&format!("removed the login for {registry}"));
             Ok(())
@@ -28,6 +29,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: RegistryVerb) -> CliRe
     }
 }
 
+/// Stores a login. Asks for the password of `user`, or else takes the login from Docker's settings.
 async fn log_in(client: &Client, out: &Out, registry: &str, user: Option<String>) -> CliResult<()> {
     let (user, password) = match (user, RegistryLogin::of_user(registry)) {
         (Some(user), _) => (user, read_value(out, "the password").await?),
@@ -43,6 +45,7 @@ async fn log_in(client: &Client, out: &Out, registry: &str, user: Option<String>
     let done = format!("stored the login of {user} for {registry}");
     let request = LogInToRegistry { registry: registry.to_owned(), user, password };
     let stored = client.request_within(&request, MAX_TIMEOUT).await?;
+
     out.result(&stored, || match &stored.untested {
         Some(reason) => format!("{done}, but could not try it: {reason}"),
         None => done,

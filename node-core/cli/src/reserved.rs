@@ -1,4 +1,6 @@
-//! Reservations in words, for every command that names a holder.
+//! Describes reservations, in the same words for every command that mentions them.
+//!
+//! A reservation sets a computer or a model aside for one user, its *holder*, for a span of time.
 
 use covey_cluster_logic::market::reservation::{
     ReservationPhase, ReservationTarget, ReservationTerms, ReservationView,
@@ -17,7 +19,9 @@ pub(crate) async fn current(client: &Client) -> Vec<ReservationView> {
 pub(crate) fn status_line(view: &ReservationView, names: &NodeNameTable) -> String {
     let target = target_name(&view.terms.target, names);
     let mut parts = vec![format!("reserved  {target} {}", holder_text(view, names))];
-    parts.extend(view.contests.iter().map(|auction| format!("contested in auction {auction}")));
+    for auction in &view.contests {
+        parts.push(format!("contested in auction {auction}"));
+    }
     parts.join(", ")
 }
 
@@ -30,6 +34,7 @@ pub(crate) fn span_text(terms: &ReservationTerms) -> String {
     format!("from {} to {}", format_local_time(terms.start), format_local_time(terms.end))
 }
 
+/// Returns the time of a reservation, without its start if it has begun already.
 pub(crate) fn time_text(view: &ReservationView) -> String {
     if view.phase == ReservationPhase::Active {
         return format!("until {}", format_local_time(view.terms.end));

@@ -1,4 +1,7 @@
-//! Implements `covey schedule`.
+//! Implements `covey schedule`, the cron of the cluster.
+//!
+//! At the times of its cron expression, a schedule starts either a job, which runs a command, or a
+//! task for an agent with certain capabilities. It also keeps a record of its recent runs.
 
 use std::{
     env,
@@ -36,10 +39,11 @@ pub(super) async fn run(client: &Client, out: &Out, verb: ScheduleVerb) -> CliRe
             out.result(&schedules, || schedule_table(&schedules, clock::wall()));
         }
         ScheduleVerb::Show { name } => {
-            let mut schedules = client.request(&ListSchedules {}).await?.into_iter();
-            let schedule = schedules.find(|schedule| schedule.name == name);
-            let missing_error = || CliError::Failed(format!("there is no schedule {name}"));
-            let schedule = schedule.ok_or_else(missing_error)?;
+            let schedules = client.request(&ListSchedules {}).await?;
+            let Some(schedule) = schedules.into_iter().find(|schedule| schedule.name == name)
+            else {
+                return Err(CliError::Failed(format!("there is no schedule {name}")));
+            };
             out.result(&schedule, || schedule_details(&schedule));
         }
         ScheduleVerb::Rm { name } => {
@@ -51,30 +55,42 @@ pub(super) async fn run(client: &Client, out: &Out, verb: ScheduleVerb) -> CliRe
             out.result(&response, || format!("started {name} as task {}", response.task));
         }
     }
+
     Ok(())
 }
 
 async fn add(client: &Client, out: &Out, args: ScheduleArgs) -> CliResult<()> {
     let ScheduleArgs { name, cron, tz, missed, overlap, alone, replace, send, job, cap, command } =
         args;
+
+    // With `--cap`, the words after `--` are a method and its parameters instead of a command.
     let work = if cap.is_empty() {
         if let [word] = command.as_slice()
             && word.contains(char::is_whitespace)
         {
-            out.note("the command is one word, and no shell divides it; for a line of a crontab, use `-- sh -c LINE`");
+            out.note(
+                "the command is one word, and no shell divides it; for a line of a crontab, use \
+                 `-- sh -c LINE`",
+            );
         }
-        let program = local_program(&command, &send);
-        let send = files::send(client, send.into_iter().chain(program).collect()).await?;
-        let job = JobSpec { command, send, ..job::spec(client, job).await? };
-        ScheduledWork::Job(job)
+
+        let mut paths = send;
+        if let Some(program) = local_program(&command, &paths) {
+            paths.push(program);
+        }
+        let uploaded = files::send(client, paths).await?;
+        let base_spec = job::spec(client, job).await?;
+        ScheduledWork::Job(JobSpec { command, send: uploaded, ..base_spec })
     } else {
         let timeout_ms = job.timeout.map(text::millis);
         ScheduledWork::Task(NewTaskRequest { timeout_ms, ..task(cap, &command)? })
     };
+
     let zone = tz.or_else(|| env::var("TZ").ok().filter(|zone| is_zone_name(zone)));
     let request =
         AddSchedule { name: name.clone(), cron, zone, missed, overlap, alone, work, replace };
     let response = client.request(&request).await?;
+
     out.result(&response, || {
         format!(
             "{name} runs next at {}; time zone {}",
@@ -85,11 +101,17 @@ async fn add(client: &Client, out: &Out, args: ScheduleArgs) -> CliResult<()> {
     Ok(())
 }
 
-/// Returns the program of a command such as `./backup.sh`, unless it is missing here or sent already.
+/// Returns the program of a command such as `./backup.sh`, if it exists here and is not yet among
+/// the `sent` paths.
 fn local_program(command: &[String], sent: &[PathBuf]) -> Option<PathBuf> {
     let program = Path::new(relative_program(command.first()?)?);
-    let is_sent = |path: &PathBuf| program.starts_with(path.strip_prefix(".").unwrap_or(path));
-    (program.is_file() && !sent.iter().any(is_sent)).then(|| program.to_owned())
+    if !program.is_file() {
+        return None;
+    }
+
+    let is_sent =
+        sent.iter().any(|path| program.starts_with(path.strip_prefix(".").unwrap_or(path)));
+    if is_sent { None } else { Some(program.to_owned()) }
 }
 
 /// Returns `true` for a value of `TZ` such as `Europe/Berlin`, which is neither a file nor a rule.
@@ -107,6 +129,7 @@ fn task(capabilities: Vec<String>, words: &[String]) -> CliResult<NewTaskRequest
     };
     let params = serde_json::from_str(params)
         .map_err(|error| CliError::Usage(format!("the parameters are no JSON: {error}")))?;
+
     Ok(NewTaskRequest {
         capabilities,
         method: method.clone(),
@@ -126,41 +149,49 @@ fn schedule_table(schedules: &[ScheduleView], now: Wall) -> String {
         return "No schedules yet. Add one: covey schedule add NAME '0 2 * * *' -- COMMAND"
             .to_owned();
     }
-    let run_summary =
-        |run: &ScheduledRun| format!("{} {} ago", state_label(run), text::ago(now, run.planned));
-    let row = |schedule: &ScheduleView| {
-        vec![
+
+    let mut rows = Vec::new();
+    for schedule in schedules {
+        let latest_run = schedule
+            .runs
+            .last()
+            .map(|run| format!("{} {} ago", state_label(run), text::ago(now, run.planned)));
+        rows.push(vec![
             schedule.name.to_string(),
             schedule.cron.clone(),
             schedule.zone.clone(),
-            schedule.next.map_or_else(|| "-".to_owned(), text::format_time),
-            schedule.runs.last().map_or_else(|| "-".to_owned(), run_summary),
+            text::or_dash(schedule.next.map(text::format_time)),
+            text::or_dash(latest_run),
             schedule.work.clone(),
-        ]
-    };
-    let rows: Vec<_> = schedules.iter().map(row).collect();
+        ]);
+    }
+
     table(&["NAME", "CRON", "ZONE", "NEXT", "LATEST", "RUNS"], &rows)
 }
 
+/// Describes a schedule, followed by its runs with the newest first.
 fn schedule_details(schedule: &ScheduleView) -> String {
-    let row = |run: &ScheduledRun| {
-        vec![
+    let mut rows = Vec::new();
+    for run in schedule.runs.iter().rev() {
+        rows.push(vec![
             text::format_time(run.planned),
             state_label(run).to_owned(),
             run.count.to_string(),
-            run.task.map_or_else(|| "-".to_owned(), |task| task.to_string()),
+            text::or_dash(run.task),
             run.reason.as_ref().map_or("", Excerpt::as_str).to_owned(),
-        ]
-    };
-    let rows: Vec<_> = schedule.runs.iter().rev().map(row).collect();
-    let table = table(&["PLANNED", "STATE", ">TIMES", ">TASK", "REASON"], &rows);
+        ]);
+    }
+    let runs = table(&["PLANNED", "STATE", ">TIMES", ">TASK", "REASON"], &rows);
+
     let mut lines = vec![schedule_table(std::slice::from_ref(schedule), clock::wall())];
-    let timeout = schedule.timeout_ms.map(Duration::from_millis);
-    lines.extend(timeout.map(|timeout| format!("A run is ended after {}.", text::span(timeout))));
+    if let Some(timeout) = schedule.timeout_ms.map(Duration::from_millis) {
+        lines.push(format!("A run is ended after {}.", text::span(timeout)));
+    }
     if schedule.alone == AloneRule::Wait {
         lines.push("Runs wait for a majority of the voters.".to_owned());
     }
-    format!("{}\n\n{table}", lines.join("\n"))
+
+    format!("{}\n\n{runs}", lines.join("\n"))
 }
 
 fn state_label(run: &ScheduledRun) -> &'static str {

@@ -1,4 +1,8 @@
 //! Implements `covey secret`.
+//!
+//! A secret is a value, such as a password, that only the programs of agents see. Its *audience* is
+//! the set of members that may read it. The value is never an argument, which keeps it out of the
+//! shell's history.
 
 use std::io::{self, IsTerminal as _};
 
@@ -25,8 +29,10 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SecretVerb) -> CliResu
             out.done(&format!("set {name}; agents get the value at their next start"));
         }
         SecretVerb::Share { name, readers, operators } => {
-            let chosen = find_node::audience(client, &readers).await?;
-            let audience = chosen.filter(|_| !operators).unwrap_or(Audience::Operators);
+            let audience = match find_node::audience(client, &readers).await? {
+                Some(chosen) if !operators => chosen,
+                _ => Audience::Operators,
+            };
             client.request(&ShareSecret { name: name.clone(), audience }).await?;
             out.done(&format!(
                 "changed the readers of {name}; change its value if one was removed"
@@ -46,6 +52,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SecretVerb) -> CliResu
             out.done(&format!("removed {name}"));
         }
     }
+
     Ok(())
 }
 
@@ -53,38 +60,38 @@ fn secret_table(secrets: &[SecretView], names: &NodeNameTable, now: Wall) -> Str
     if secrets.is_empty() {
         return "No secrets yet. Set one: covey secret set API_TOKEN".to_owned();
     }
-    let row = |secret: &SecretView| {
-        let readers: Vec<String> = secret.readers.iter().map(|node| names.of(*node)).collect();
-        vec![
-            secret.name.to_string(),
-            text::ago(now, secret.at),
-            names.of(secret.owner),
-            match secret.audience {
-                Audience::Operators => format!("operators and admins: {}", readers.join(", ")),
-                Audience::Only(_) => readers.join(", "),
-            },
-            match secret.exposed_to.as_slice() {
-                [] => "-".to_owned(),
-                former_readers => format!("rotate: {} could read it", former_readers.join(", ")),
-            },
-        ]
-    };
-    let rows: Vec<_> = secrets.iter().map(row).collect();
+
+    let rows: Vec<_> = secrets.iter().map(|secret| secret_row(secret, names, now)).collect();
     table(&["NAME", ">SET", "OWNER", "READERS", "NOTE"], &rows)
+}
+
+fn secret_row(secret: &SecretView, names: &NodeNameTable, now: Wall) -> Vec<String> {
+    let readers: Vec<String> = secret.readers.iter().map(|node| names.of(*node)).collect();
+    let audience = match secret.audience {
+        Audience::Operators => format!("operators and admins: {}", readers.join(", ")),
+        Audience::Only(_) => readers.join(", "),
+    };
+    let note = match secret.exposed_to.as_slice() {
+        [] => "-".to_owned(),
+        former_readers => format!("rotate: {} could read it", former_readers.join(", ")),
+    };
+
+    vec![secret.name.to_string(), text::ago(now, secret.at), names.of(secret.owner), audience, note]
 }
 
 /// Reads the value of a secret from the terminal, without echo, or from a pipe or file. Trailing
 /// newlines are removed, as by `$(…)` in a shell.
 pub(super) async fn read_value(out: &Out, subject: &str) -> CliResult<SecretValue> {
-    let text = if io::stdin().is_terminal() {
+    let input = if io::stdin().is_terminal() {
         out.note(&format!("type {subject}, which is not shown, and press Enter:"));
         read_hidden().await
     } else {
         io::read_to_string(io::stdin())
     };
-    let text = text.map_err(|source| CliError::Io { what: "read the value", source })?;
-    let value = SecretValue::new(text.trim_end_matches(['\r', '\n']).to_owned());
-    value.map_err(|error| CliError::Usage(error.to_string()))
+    let text = input.map_err(|source| CliError::Io { what: "read the value", source })?;
+
+    let value = text.trim_end_matches(['\r', '\n']).to_owned();
+    SecretValue::new(value).map_err(|error| CliError::Usage(error.to_string()))
 }
 
 /// Reads a line from the terminal without echo. The echo is restored at the end, also after Ctrl-C.
@@ -92,18 +99,21 @@ async fn read_hidden() -> io::Result<String> {
     use tokio::sync::oneshot;
 
     let restore_echo = hide_input()?;
-    let (sender, receiver) = oneshot::channel();
-    let read_line = move || {
-        let mut line = String::new();
-        let line = io::stdin().read_line(&mut line).map(|_| line);
-        // After Ctrl-C, the line is not needed.
-        drop(sender.send(line));
-    };
+
     // Use a detached thread: a blocking task of the runtime would delay the exit after Ctrl-C until
     // the user enters a line.
-    if let Err(error) = std::thread::Builder::new().spawn(read_line) {
-        return restore_echo().and(Err(error));
+    let (sender, receiver) = oneshot::channel();
+    let spawned = std::thread::Builder::new().spawn(move || {
+        let mut line = String::new();
+        let result = io::stdin().read_line(&mut line).map(|_| line);
+        // After Ctrl-C, nothing waits for the line any more.
+        let _ = sender.send(result);
+    });
+    if let Err(error) = spawned {
+        restore_echo()?;
+        return Err(error);
     }
+
     let line = tokio::select! {
         line = receiver => line.map_err(io::Error::other).flatten(),
         _ = tokio::signal::ctrl_c() => Err(io::ErrorKind::Interrupted.into()),
@@ -121,6 +131,7 @@ fn hide_input() -> io::Result<impl FnOnce() -> io::Result<()>> {
     let mut no_echo_mode = original_mode.clone();
     no_echo_mode.local_modes.remove(LocalModes::ECHO);
     tcsetattr(io::stdin(), OptionalActions::Flush, &no_echo_mode)?;
+
     Ok(move || Ok(tcsetattr(io::stdin(), OptionalActions::Flush, &original_mode)?))
 }
 
@@ -129,7 +140,7 @@ fn hide_input() -> io::Result<impl FnOnce() -> io::Result<()>> {
 fn hide_input() -> io::Result<impl FnOnce() -> io::Result<()>> {
     use winsafe::{HSTD, co};
 
-    // The guard would close standard input.
+    // The handle is leaked, because dropping its guard would close standard input.
     let console = HSTD::GetStdHandle(co::STD_HANDLE::INPUT).map_err(io::Error::other)?.leak();
     let mode = console.GetConsoleMode().map_err(io::Error::other)?;
     console.SetConsoleMode(mode & !co::CONSOLE::ENABLE_ECHO_INPUT).map_err(io::Error::other)?;

@@ -1,4 +1,8 @@
 //! Implements `covey session` and `covey ask`.
+//!
+//! A session is one run of a protocol, such as a vote, in which agents, models or people reach a
+//! common result about a subject. `covey ask` is a shortcut that puts a question to several models.
+//! A command that waits for a session reports the result in its exit code, for use in scripts.
 
 mod outcome;
 mod subject;
@@ -6,8 +10,8 @@ mod subject;
 use std::time::Duration;
 
 use covey_cluster_logic::sessions::{
-    FailurePolicy, NoteKind, NoteView, ParticipantState, ParticipantView, ProtocolView, SessionRow,
-    SessionState, SessionView, TextResult,
+    FailurePolicy, NoteKind, NoteView, ParticipantState, ProtocolView, SessionRow, SessionState,
+    SessionView, TextResult,
 };
 use covey_node::control::{
     AnswerInSession, AskModels, AssessParticipant, CancelSession, GetSession, GetSessionSubject,
@@ -78,17 +82,21 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SessionVerb) -> CliRes
             });
         }
     }
+
     Ok(())
 }
 
 async fn start(client: &Client, out: &Out, args: SessionArgs) -> CliResult<()> {
-    let on_failure = match (args.abort, args.spares.is_empty()) {
-        (true, _) => FailurePolicy::Abort,
-        (false, false) => FailurePolicy::Replace,
-        (false, true) => FailurePolicy::Continue,
+    let on_failure = if args.abort {
+        FailurePolicy::Abort
+    } else if args.spares.is_empty() {
+        FailurePolicy::Continue
+    } else {
+        FailurePolicy::Replace
     };
     let subject = subject::read(client, out, args.about, args.input).await?;
     let asks_people = args.with.iter().flatten().any(|name| name.starts_with("person:"));
+
     let request = StartSession {
         protocol: args.protocol,
         subject: subject.text,
@@ -111,12 +119,16 @@ async fn start(client: &Client, out: &Out, args: SessionArgs) -> CliResult<()> {
     };
     let response = client.request(&request).await?;
 
-    // Without the wait, the next step of a script would run before anybody has approved it.
-    let wait = args.wait.or_else(|| (asks_people || subject.has_document).then_some(Duration::MAX));
-    let Some(wait) = wait.filter(|wait| !wait.is_zero()) else {
+    let wait = match args.wait {
+        Some(wait) => wait,
+        // Without the wait, the next step of a script would run before anybody has approved it.
+        None if asks_people || subject.has_document => Duration::MAX,
+        None => Duration::ZERO,
+    };
+    if wait.is_zero() {
         out.result(&response, || response.session.to_string());
         return Ok(());
-    };
+    }
 
     if asks_people {
         out.note(WAITING_NOTE);
@@ -131,6 +143,7 @@ pub(super) async fn ask(client: &Client, out: &Out, args: AskModelsArgs) -> CliR
     if subject.text.trim().is_empty() && subject.stored.is_none() {
         return Err(CliError::Usage("state a question".to_owned()));
     }
+
     let request = AskModels {
         question: subject.text,
         stored_question: subject.stored,
@@ -140,17 +153,22 @@ pub(super) async fn ask(client: &Client, out: &Out, args: AskModelsArgs) -> CliR
         timeout_ms: args.timeout.map(text::millis),
         wait_ms: None,
     };
+
     let session = client.request(&request).await?.session;
     let view = wait_or_cancel(client, out, session, Duration::MAX).await?;
-    let answer = view.text.as_ref().filter(|_| view.row.state == SessionState::Settled);
+
     if out.json {
         out.result(&view, String::new);
     } else {
-        out.note(&responses_text(&view, "MODEL", &node::names_for(client, out).await?));
-        if let Some(answer) = answer {
+        let names = node::names_for(client, out).await?;
+        out.note(&responses_text(&view, "MODEL", &names));
+        if view.row.state == SessionState::Settled
+            && let Some(answer) = &view.text
+        {
             out.line(&answer.text);
         }
     }
+
     check_result(&view)
 }
 
@@ -166,6 +184,7 @@ async fn wait_or_cancel(
         loop {
             let step = rest.min(WAIT_STEP);
             rest -= step;
+
             let request = WaitForSession { session, wait_ms: Some(text::millis(step)) };
             let view = client.request_within(&request, step + RESPONSE_TIMEOUT).await?;
             if view.end.is_some() || rest.is_zero() {
@@ -173,6 +192,7 @@ async fn wait_or_cancel(
             }
         }
     };
+
     tokio::select! {
         view = wait => view,
         Ok(()) = ctrl_c() => {
@@ -191,35 +211,41 @@ fn responses_text(view: &SessionView, heading: &str, names: &NodeNameTable) -> S
 
 fn response_table(view: &SessionView, heading: &str, names: &NodeNameTable) -> String {
     let missing = if view.end.is_some() { "not waited for" } else { "no answer yet" };
-    let rows = view.participants.iter().map(|participant| {
-        let is_failure = |note: &&NoteView| {
+
+    let mut rows = Vec::new();
+    for participant in &view.participants {
+        let failure = view.journal.iter().find(|note| {
             note.kind == NoteKind::Failed && note.agent.as_ref() == Some(&participant.agent)
-        };
-        let response = match view.journal.iter().find(is_failure) {
+        });
+        let response = match failure {
             Some(failure) => failure.text.clone(),
             None if participant.state == ParticipantState::Awaited => missing.to_owned(),
             None => participant.remark.replace('\n', " "),
         };
-        let node = participant.node.map_or_else(String::new, |node| names.of(node));
-        vec![participant.label(), node, response]
-    });
-    let rows: Vec<_> = rows.collect();
+        let node = participant.node.map(|node| names.of(node)).unwrap_or_default();
+        rows.push(vec![participant.label(), node, response]);
+    }
+
     table(&[heading, "COMPUTER", "ANSWER"], &rows)
 }
 
-/// Returns the texts that a person reads before answering in a session: the place of a long subject,
-/// and the responses of the others.
+/// Returns what a person should read before answering in a session: the command that prints a long
+/// subject, and the responses of the other participants.
 pub(super) fn briefing(view: &SessionView, names: &NodeNameTable) -> Vec<String> {
-    let id = view.row.id;
-    let subject =
-        view.subject_bytes.map(|_| format!("Read the whole text: covey session subject {id}"));
+    let mut parts = Vec::new();
+    if view.subject_bytes.is_some() {
+        parts.push(format!("Read the whole text: covey session subject {}", view.row.id));
+    }
+
     // The judges of a panel must not learn the authors.
-    let shows_others = view.participants.len() > 1 && view.row.protocol != "panel";
-    let responses = shows_others.then(|| response_table(view, "WHO", names));
-    subject.into_iter().chain(responses).collect()
+    if view.participants.len() > 1 && view.row.protocol != "panel" {
+        parts.push(response_table(view, "WHO", names));
+    }
+
+    parts
 }
 
-/// Prints the end of a wait, and returns an error unless a script may continue.
+/// Prints a session after a wait, and returns an error unless a script may continue.
 async fn conclude(client: &Client, out: &Out, view: &SessionView) -> CliResult<()> {
     if has_people(view) && view.end.is_some() && view.text.is_none() {
         let names = node::names_for(client, out).await?;
@@ -240,23 +266,49 @@ fn session_table(rows: &[SessionRow]) -> String {
     if rows.is_empty() {
         return "No sessions yet. Ask people or models: covey session --help".to_owned();
     }
-    let row = |row: &SessionRow| {
-        vec![
-            row.id.to_string(),
-            row.protocol.clone(),
-            state_label(row.state).to_owned(),
-            format!("{} of {}", row.answered, row.participants),
-            text::span(Duration::from_millis(row.elapsed_ms)),
-            row.subject.lines().next().unwrap_or_default().to_owned(),
-            row.summary.clone(),
-        ]
-    };
-    let rows: Vec<_> = rows.iter().map(row).collect();
+
+    let rows: Vec<_> = rows.iter().map(session_row).collect();
     table(&["SESSION", "PROTOCOL", "STATE", "ANSWERED", ">DURATION", "SUBJECT", "RESULT"], &rows)
 }
 
+fn session_row(row: &SessionRow) -> Vec<String> {
+    vec![
+        row.id.to_string(),
+        row.protocol.clone(),
+        state_label(row.state).to_owned(),
+        format!("{} of {}", row.answered, row.participants),
+        text::span(Duration::from_millis(row.elapsed_ms)),
+        row.subject.lines().next().unwrap_or_default().to_owned(),
+        row.summary.clone(),
+    ]
+}
+
+/// Describes a session in full: its result, tally, participants and journal.
 fn text(view: &SessionView, names: &NodeNameTable) -> String {
-    let row = &view.row;
+    let mut summary = headline(&view.row);
+    if let Some(result) = &view.text {
+        summary.push_str(&text_result_summary(view, result));
+    }
+
+    let mut participants = Vec::new();
+    for participant in &view.participants {
+        let node = participant.node.map(|node| names.of(node)).unwrap_or_default();
+        participants.push(vec![participant.label(), node, participant.remark.clone()]);
+    }
+
+    let journal: Vec<_> = view.journal.iter().map(|note| journal_row(view, note, names)).collect();
+
+    let parts = [
+        summary,
+        tally_table(view),
+        table(&["PARTICIPANT", "COMPUTER", "ANSWER"], &participants),
+        table(&[">AFTER", "ROUND", "EVENT", "WHO", "RELAYED BY", "MESSAGE"], &journal),
+    ];
+    parts.join("\n\n")
+}
+
+/// States the result of a session in one line, or its progress while it has no result.
+fn headline(row: &SessionRow) -> String {
     let result = match row.summary.as_str() {
         "" => {
             let left = text::span(Duration::from_millis(row.remaining_ms));
@@ -267,53 +319,50 @@ fn text(view: &SessionView, names: &NodeNameTable) -> String {
         }
         summary => summary.to_owned(),
     };
+
     let state = state_label(row.state);
-    let headline = format!("session {} by {} ({state}): {result}", row.id, row.protocol);
-    let tally =
-        view.tally.rows.iter().map(|entry| {
-            vec![entry.label.clone(), entry.amount.to_string(), entry.max.to_string()]
-        });
-    let tally: Vec<_> = tally.collect();
-    let participants = view.participants.iter().map(|participant| {
-        let node = participant.node.map_or_else(String::new, |node| names.of(node));
-        vec![participant.label(), node, participant.remark.clone()]
-    });
-    let participants: Vec<_> = participants.collect();
-    let journal: Vec<_> = view.journal.iter().map(|note| journal_row(view, note, names)).collect();
+    format!("session {} by {} ({state}): {result}", row.id, row.protocol)
+}
+
+fn tally_table(view: &SessionView) -> String {
+    let mut rows = Vec::new();
+    for entry in &view.tally.rows {
+        rows.push(vec![entry.label.clone(), entry.amount.to_string(), entry.max.to_string()]);
+    }
+
     let unit = format!(">{}", view.tally.unit.to_uppercase());
-    let threshold_line = view.tally.threshold.as_ref();
-    let threshold_line = threshold_line
-        .map(|threshold| format!("\nrequired {}: {}", threshold.label, threshold.amount));
-    [
-        headline
-            + &view.text.as_ref().map_or_else(String::new, |text| text_result_summary(view, text)),
-        table(&["TALLY", &unit, ">OF"], &tally) + &threshold_line.unwrap_or_default(),
-        table(&["PARTICIPANT", "COMPUTER", "ANSWER"], &participants),
-        table(&[">AFTER", "ROUND", "EVENT", "WHO", "RELAYED BY", "MESSAGE"], &journal),
-    ]
-    .join("\n\n")
+    let tally = table(&["TALLY", &unit, ">OF"], &rows);
+    match &view.tally.threshold {
+        Some(threshold) => format!("{tally}\nrequired {}: {}", threshold.label, threshold.amount),
+        None => tally,
+    }
 }
 
 /// Describes a written result: the text, objections, and the cost.
 fn text_result_summary(view: &SessionView, result: &TextResult) -> String {
-    let objections = result
-        .dissent
-        .iter()
-        .map(|(agent, text)| format!("\n{} objects: {text}", label_of(view, agent)));
-    let objections: String = objections.collect();
-    let tokens = result.tokens.map_or_else(String::new, |tokens| format!(", {tokens} tokens"));
-    let credits = result
-        .cost_thousandths
-        .map_or_else(String::new, |cost| format!(", {} credits", node::thousandths(cost)));
-    let duration = text::span(Duration::from_millis(view.row.elapsed_ms));
-    let cost = format!("{} messages{tokens}{credits}, {duration}", view.messages);
-    format!("\n\n{}\n{objections}\ncost: {cost}", result.text)
+    let mut objections = String::new();
+    for (agent, objection) in &result.dissent {
+        objections.push_str(&format!("\n{} objects: {objection}", label_of(view, agent)));
+    }
+
+    let mut costs = vec![format!("{} messages", view.messages)];
+    if let Some(tokens) = result.tokens {
+        costs.push(format!("{tokens} tokens"));
+    }
+    if let Some(cost) = result.cost_thousandths {
+        costs.push(format!("{} credits", node::thousandths(cost)));
+    }
+    costs.push(text::span(Duration::from_millis(view.row.elapsed_ms)));
+
+    format!("\n\n{}\n{objections}\ncost: {}", result.text, costs.join(", "))
 }
 
-/// Returns the words for the participant called `name`.
+/// Returns the label under which the participant `name` is shown.
 fn label_of(view: &SessionView, name: &str) -> String {
-    let participant = view.participants.iter().find(|other| other.agent.as_str() == name);
-    participant.map_or_else(|| name.to_owned(), ParticipantView::label)
+    match view.participants.iter().find(|participant| participant.agent.as_str() == name) {
+        Some(participant) => participant.label(),
+        None => name.to_owned(),
+    }
 }
 
 fn journal_row(view: &SessionView, note: &NoteView, names: &NodeNameTable) -> Vec<String> {
@@ -324,14 +373,16 @@ fn journal_row(view: &SessionView, note: &NoteView, names: &NodeNameTable) -> Ve
         NoteKind::Replaced => "replaced by",
         NoteKind::Ended => "ended",
     };
+
     let concerned = note.agent.iter().chain(&note.participants);
     let labels: Vec<String> = concerned.map(|name| label_of(view, name.as_str())).collect();
+
     vec![
         text::span(Duration::from_micros(note.after_us)),
         note.round.to_string(),
         kind.to_owned(),
         labels.join(", "),
-        note.submitted_by.map_or_else(String::new, |node| names.of(node)),
+        note.submitted_by.map(|node| names.of(node)).unwrap_or_default(),
         Excerpt::new(&note.text).into(),
     ]
 }
@@ -345,14 +396,21 @@ fn protocol_text(view: &ProtocolView) -> String {
         max_participants: max,
         ..
     } = view;
-    let options = view.options.iter().map(|option| {
+
+    let mut options = Vec::new();
+    for option in &view.options {
         let values = match option.kind.as_str() {
             "choice" => option.choices.join(", "),
             kind => format!("{kind} {}", option.unit),
         };
-        vec![option.name.clone(), values, option.default.clone(), option.description.clone()]
-    });
-    let options: Vec<_> = options.collect();
+        options.push(vec![
+            option.name.clone(),
+            values,
+            option.default.clone(),
+            option.description.clone(),
+        ]);
+    }
+
     let headline = format!("{name}, version {version}, {min} to {max} participants\n{description}");
     format!("{headline}\n{}", table(&["OPTION", "VALUES", "DEFAULT", ""], &options))
 }

@@ -1,4 +1,8 @@
 //! Implements `covey setting`.
+//!
+//! The value of a setting comes from one of several *layers*: the default, the node's file, the
+//! cluster's value for all nodes or for one node, or an override in the running node. Each change
+//! of the cluster's values makes a new version. It needs a quorum, and can be queued without one.
 
 use covey_cluster_logic::settings::{
     SettingChange, SettingEdit, SettingLayerView, SettingTarget, SettingView, SettingsChangeKind,
@@ -6,13 +10,13 @@ use covey_cluster_logic::settings::{
 };
 use covey_node::{
     control::{
-        ChangeSettings, DiffSettings, ListNodes, ListSettingVersions, ListSettings,
-        OverrideSettings, ResetSettings, RollBackSettings, SettingOverride, Topic, WithdrawSetting,
+        ChangeSettings, DiffSettings, ListSettingVersions, ListSettings, OverrideSettings,
+        ResetSettings, RollBackSettings, SettingOverride, Topic, WithdrawSetting,
     },
     handle::SettingsChanged,
     settings::SettingsView,
 };
-use covey_types::{Name, NodeId, event::SettingLayer};
+use covey_types::{Name, event::SettingLayer};
 
 use super::{
     CliError, CliResult,
@@ -28,16 +32,16 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SettingVerb) -> CliRes
         SettingVerb::Ls { text } => list(client, out, &text).await,
         SettingVerb::Get { key } => get(client, out, &key).await,
         SettingVerb::Set { settings, how: change_args } => {
-            let parse_assignment = |(key, value): (String, String)| {
+            let mut changes = Vec::new();
+            for (key, value) in settings {
                 let key = Name::new(&key).map_err(|error| CliError::Usage(error.to_string()))?;
-                Ok((key, Some(value)))
-            };
-            let changes: CliResult<Vec<_>> = settings.into_iter().map(parse_assignment).collect();
-            change(client, out, changes?, change_args).await
+                changes.push((key, Some(value)));
+            }
+            change(client, out, changes, change_args).await
         }
         SettingVerb::Unset { keys, how: change_args } => {
-            change(client, out, keys.into_iter().map(|key| (key, None)).collect(), change_args)
-                .await
+            let changes = keys.into_iter().map(|key| (key, None)).collect();
+            change(client, out, changes, change_args).await
         }
         SettingVerb::History => history(client, out).await,
         SettingVerb::Diff { from, to } => diff(client, out, DiffSettings { from, to }).await,
@@ -54,44 +58,49 @@ pub(super) async fn run(client: &Client, out: &Out, verb: SettingVerb) -> CliRes
     }
 }
 
+/// Lists the settings whose key or description contains `text`.
 async fn list(client: &Client, out: &Out, text: &str) -> CliResult<()> {
     let mut view = client.request(&ListSettings {}).await?;
     let text = text.to_lowercase();
     view.settings.retain(|setting| {
         setting.key.contains(&text) || setting.description.to_lowercase().contains(&text)
     });
+
     let names = node::names_for(client, out).await?;
     out.result(&view, || list_text(&view, &names));
     Ok(())
 }
 
 fn list_text(view: &SettingsView, names: &NodeNameTable) -> String {
-    let row = |setting: &SettingView| {
+    let mut rows = Vec::new();
+    for setting in &view.settings {
         let layer_name = layer_label(setting.layer).to_owned();
-        let author = setting.layers.last();
-        let author = author.map_or_else(String::new, |layer_view| author_text(layer_view, names));
-        vec![setting.key.clone(), setting.value.clone(), layer_name, author]
-    };
-    let rows: Vec<_> = view.settings.iter().map(row).collect();
-    let mut parts = vec![table(&["SETTING", "VALUE", "FROM", "BY"], &rows)];
-    if !view.unknown.is_empty() {
-        let row = |setting: &covey_cluster_logic::settings::UnknownSettingView| {
-            vec![setting.key.to_string(), setting.value.clone(), target_text(setting.target, names)]
+        let author = match setting.layers.last() {
+            Some(top_layer) => author_text(top_layer, names),
+            None => String::new(),
         };
-        let rows: Vec<_> = view.unknown.iter().map(row).collect();
+        rows.push(vec![setting.key.clone(), setting.value.clone(), layer_name, author]);
+    }
+    let mut parts = vec![table(&["SETTING", "VALUE", "FROM", "BY"], &rows)];
+
+    if !view.unknown.is_empty() {
+        let mut rows = Vec::new();
+        for setting in &view.unknown {
+            let target = target_text(setting.target, names);
+            rows.push(vec![setting.key.to_string(), setting.value.clone(), target]);
+        }
         parts.push(table(&["UNKNOWN SETTING", "VALUE", "FOR"], &rows));
     }
+
     if !view.pending.is_empty() {
-        let row = |pending_change: &covey_node::settings::PendingView| {
-            vec![
-                pending_change.id.clone(),
-                pending_change.change.clone(),
-                text::format_time(pending_change.expires),
-            ]
-        };
-        let rows: Vec<_> = view.pending.iter().map(row).collect();
+        let mut rows = Vec::new();
+        for pending in &view.pending {
+            let expires = text::format_time(pending.expires);
+            rows.push(vec![pending.id.clone(), pending.change.clone(), expires]);
+        }
         parts.push(table(&["QUEUED", "CHANGE", "EXPIRES"], &rows));
     }
+
     parts.join("\n\n")
 }
 
@@ -101,30 +110,36 @@ async fn get(client: &Client, out: &Out, key: &Name) -> CliResult<()> {
     let Some(setting) = matching_setting else {
         return Err(CliError::Failed(format!("there is no setting {key}")));
     };
+
     let names = node::names_for(client, out).await?;
-    out.result(&setting, || {
-        let row = |layer_view: &SettingLayerView| {
-            let node_name = layer_view.node.map_or_else(String::new, |node| names.of(node));
-            vec![
-                layer_label(layer_view.layer).to_owned(),
-                node_name,
-                layer_view.value.clone(),
-                author_text(layer_view, &names),
-            ]
-        };
-        let other_node_layers =
-            setting.nodes.iter().filter(|layer_view| !setting.layers.contains(layer_view));
-        let rows: Vec<_> = setting.layers.iter().chain(other_node_layers).map(row).collect();
-        let headline =
-            format!("{}\n{} (default {})", setting.value, setting.description, setting.default);
-        if rows.is_empty() {
-            return headline;
-        }
-        format!("{headline}\n\n{}", table(&["FROM", "NODE", "VALUE", "BY"], &rows))
-    });
+    out.result(&setting, || setting_details(&setting, &names));
     Ok(())
 }
 
+/// Describes a setting, with the layers that set it on this node and then its values elsewhere.
+fn setting_details(setting: &SettingView, names: &NodeNameTable) -> String {
+    let headline =
+        format!("{}\n{} (default {})", setting.value, setting.description, setting.default);
+
+    let other_node_layers =
+        setting.nodes.iter().filter(|layer_view| !setting.layers.contains(layer_view));
+    let mut rows = Vec::new();
+    for layer_view in setting.layers.iter().chain(other_node_layers) {
+        rows.push(vec![
+            layer_label(layer_view.layer).to_owned(),
+            layer_view.node.map(|node| names.of(node)).unwrap_or_default(),
+            layer_view.value.clone(),
+            author_text(layer_view, names),
+        ]);
+    }
+
+    if rows.is_empty() {
+        return headline;
+    }
+    format!("{headline}\n\n{}", table(&["FROM", "NODE", "VALUE", "BY"], &rows))
+}
+
+/// Applies `changes`, which are pairs of a key and its new value. A value of `None` unsets the key.
 async fn change(
     client: &Client,
     out: &Out,
@@ -133,6 +148,7 @@ async fn change(
 ) -> CliResult<()> {
     let ChangeArgs { node: node_name, here, if_at: IfArgs { expect: expected, queue } } =
         change_args;
+
     if here {
         let changes =
             changes.into_iter().map(|(key, value)| SettingOverride { key, value }).collect();
@@ -140,15 +156,13 @@ async fn change(
         out.done("set on this node until it stops");
         return Ok(());
     }
+
     let target = match node_name {
-        Some(node_name) => {
-            let nodes = client.request(&ListNodes {}).await?;
-            SettingTarget::Node(find_node::node(&node_name, &find_node::named(&nodes))?)
-        }
+        Some(node_name) => SettingTarget::Node(find_node::member(client, &node_name).await?),
         None => SettingTarget::Cluster,
     };
-    let change = |(key, value)| SettingChange { key, target, value };
-    let changes = changes.into_iter().map(change).collect();
+    let changes =
+        changes.into_iter().map(|(key, value)| SettingChange { key, target, value }).collect();
     client.show(out, &ChangeSettings { changes, expected, queue, key: None }, outcome_text).await
 }
 
@@ -176,17 +190,22 @@ async fn diff(client: &Client, out: &Out, request: DiffSettings) -> CliResult<()
 async fn watch(client: &Client, out: &Out, after: Option<u64>) -> CliResult<()> {
     let names = node::names(client).await?;
     let mut feed = client.watch(&Topic::Settings { after }).await?;
+
     while let Some(rows) = feed.next_rows(out).await? {
         for row in rows {
             if out.json {
                 out.json_line(&row);
                 continue;
             }
+
             let entry: SettingsVersionView =
                 serde_json::from_value(row).map_err(CliError::malformed)?;
-            version_text(&entry, &names).lines().for_each(|line| out.line(line));
+            for line in version_text(&entry, &names).lines() {
+                out.line(line);
+            }
         }
     }
+
     Ok(())
 }
 
@@ -218,19 +237,19 @@ fn version_text(entry: &SettingsVersionView, names: &NodeNameTable) -> String {
         text::format_time(entry.at),
         names.of(entry.by)
     );
-    let edits = entry.edits.iter().map(|change| format!("    {}", edit_text(change, names)));
-    [headline].into_iter().chain(edits).collect::<Vec<_>>().join("\n")
+
+    let mut lines = vec![headline];
+    for edit in &entry.edits {
+        lines.push(format!("    {}", edit_text(edit, names)));
+    }
+    lines.join("\n")
 }
 
 fn edit_text(change: &SettingEdit, names: &NodeNameTable) -> String {
-    let value_text = |value: &Option<String>| value.clone().unwrap_or_else(|| "unset".to_owned());
-    let SettingEdit { key, old, new, .. } = change;
-    format!(
-        "{key} {}: {} → {}",
-        target_text(change.target, names),
-        value_text(old),
-        value_text(new)
-    )
+    let target = target_text(change.target, names);
+    let old = change.old.as_deref().unwrap_or("unset");
+    let new = change.new.as_deref().unwrap_or("unset");
+    format!("{} {target}: {old} → {new}", change.key)
 }
 
 fn target_text(target: SettingTarget, names: &NodeNameTable) -> String {
@@ -242,9 +261,8 @@ fn target_text(target: SettingTarget, names: &NodeNameTable) -> String {
 
 /// Formats the node that has set a value, and the time; empty if they are unknown.
 fn author_text(layer_view: &SettingLayerView, names: &NodeNameTable) -> String {
-    let node_name = |node: NodeId| names.of(node);
     match (layer_view.by, layer_view.at) {
-        (Some(node), Some(at)) => format!("{} at {}", node_name(node), text::format_time(at)),
+        (Some(node), Some(at)) => format!("{} at {}", names.of(node), text::format_time(at)),
         _ => String::new(),
     }
 }

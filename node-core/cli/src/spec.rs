@@ -1,4 +1,8 @@
-//! Builds agent specifications from arguments.
+//! Builds the specification of an agent from the arguments of `covey start`.
+//!
+//! A specification describes everything about an agent: its program or container, ports, limits
+//! and placement. The agent may start on any computer, so the files that its command names are
+//! read here and travel within the specification.
 
 pub(crate) mod container;
 pub(crate) mod folders;
@@ -21,53 +25,68 @@ use super::{CliError, CliResult, args::StartArgs, client::Client, text};
 /// Returns the specification that `args` describe, including the contents of its files. The result
 /// may exceed the size limit; `store_large_files` then moves the files out.
 pub(super) fn from_args(args: &StartArgs) -> CliResult<AgentSpec> {
-    let mut spec = match (&args.spec, args.builtin, &args.url) {
-        (Some(path), ..) => from_file(path, args)?,
-        (None, Some(builtin), _) => new_spec(args, Runtime::Builtin { agent: builtin })?,
-        (None, None, Some(url)) => {
-            new_spec(args, Runtime::Endpoint { port: 0, url: Some(url.clone()) })?
-        }
-        (None, None, None) => program_spec(args)?,
+    let mut spec = if let Some(path) = &args.spec {
+        from_file(path, args)?
+    } else if let Some(builtin) = args.builtin {
+        new_spec(args, Runtime::Builtin { agent: builtin })?
+    } else if let Some(url) = &args.url {
+        new_spec(args, Runtime::Endpoint { port: 0, url: Some(url.clone()) })?
+    } else {
+        program_spec(args)?
     };
+
     if let Runtime::Program(Program { command, files, folder: None, .. }) = &mut spec.runtime {
         let folder = args.spec.as_deref().and_then(Path::parent).unwrap_or(Path::new(""));
         add_command_files(folder, command, files)?;
     }
+
     if let Some(confinement) = args.confinement.confinement() {
         let Runtime::Program(program) = &mut spec.runtime else {
             return Err(CliError::Usage("`--confine` applies only to programs".to_owned()));
         };
         program.confinement = Some(confinement);
     }
-    if let Some(limit) = args.start_timeout {
-        spec.limits.start_ms = text::millis(limit);
-    }
-    if let Some(limit) = args.stop_timeout {
-        spec.limits.stop_ms = Some(text::millis(limit));
-    }
-    if let Some(memory) = args.memory {
-        spec.limits.memory_mib = memory;
-    }
-    spec.limits.cpu_percent = args.cpu_percent.or(spec.limits.cpu_percent);
+
+    apply_limits(&mut spec.limits, args);
     add_data(&mut spec, args)?;
     spec.capabilities.extend(args.cap.iter().cloned());
     for secret in &args.secret {
         spec.add_secret(secret);
     }
+
     spec.placement.os.extend(args.os.iter().cloned());
     spec.placement.arch.extend(args.arch.iter().cloned());
     spec.placement.labels.extend(args.label.iter().cloned());
+
     let mcp = McpOptions { approve: args.reach.approve.clone(), header: args.reach.header.clone() };
     if (args.reach.mcp && args.url.is_some()) || mcp != McpOptions::default() {
         spec.mcp = Some(mcp);
     }
+
     args.place.apply(&mut spec);
     if let Some(policy) = args.restart {
         spec.restart.policy = policy;
     }
+
     match spec.check() {
         Ok(()) | Err(SpecError::TooBig { .. }) => Ok(spec),
         Err(error) => Err(CliError::Usage(error.to_string())),
+    }
+}
+
+/// Overrides the limits that `args` state, and keeps the others.
+fn apply_limits(limits: &mut AgentLimits, args: &StartArgs) {
+    if let Some(timeout) = args.start_timeout {
+        limits.start_ms = text::millis(timeout);
+    }
+    if let Some(timeout) = args.stop_timeout {
+        limits.stop_ms = Some(text::millis(timeout));
+    }
+    if let Some(memory) = args.memory {
+        limits.memory_mib = memory;
+    }
+    if let Some(percent) = args.cpu_percent {
+        limits.cpu_percent = Some(percent);
     }
 }
 
@@ -97,6 +116,7 @@ pub(super) async fn store_large_files(client: &Client, spec: &mut AgentSpec) -> 
     if !is_large || program.tree.is_some() {
         return Ok(());
     }
+
     let files = mem::take(&mut program.files);
     let upload = client.store_files(move |archive| append_files(archive, &files));
     program.tree = Some(upload.await?.id);
@@ -105,14 +125,33 @@ pub(super) async fn store_large_files(client: &Client, spec: &mut AgentSpec) -> 
 
 /// Returns the specification of a program or container that `args` name.
 fn program_spec(args: &StartArgs) -> CliResult<AgentSpec> {
-    let files = args.file.iter().filter(|text| !Path::new(text).is_dir());
-    let files = files.map(|text| named_file(text)).collect::<Result<_, _>>()?;
-    let folder = args.folder.as_ref().map(|folder| {
-        let usage = |error| CliError::Usage(format!("the folder {}: {error}", folder.display()));
-        dunce::canonicalize(folder).map(|folder| folder.display().to_string()).map_err(usage)
-    });
+    let mut spec = new_spec(args, program_runtime(args)?)?;
+    if !args.messages {
+        spec.limits.memory_mib = AgentLimits::MAX_MEMORY_MIB;
+    }
+
+    add_ports(&mut spec, args);
+    let is_server = !spec.ports.is_empty() || args.reach.mcp || args.image.is_some();
+    if is_server {
+        spec.limits.start_ms = SERVER_START_MS;
+    }
+
+    with_clients(spec, args)
+}
+
+/// Returns the container of `--image`, or else the program of the command.
+fn program_runtime(args: &StartArgs) -> CliResult<Runtime> {
+    // The folders among the values of `--file` are added later, by `folders::send`.
+    let mut files = Vec::new();
+    for argument in &args.file {
+        if !Path::new(argument).is_dir() {
+            files.push(named_file(argument)?);
+        }
+    }
+
     let command = args.command.clone();
     let env = args.env.iter().cloned().collect();
+
     let stdio = if args.messages {
         Stdio::JsonRpc
     } else if args.reach.mcp && args.port.is_none() {
@@ -120,35 +159,44 @@ fn program_spec(args: &StartArgs) -> CliResult<AgentSpec> {
     } else {
         Stdio::Log
     };
-    let runtime = match args.image.clone() {
-        Some(_) if stdio == Stdio::Mcp => {
+
+    if let Some(image) = args.image.clone() {
+        if stdio == Stdio::Mcp {
             let text = "an MCP server in a container serves HTTP: state its port with `--port`";
             return Err(CliError::Usage(text.to_owned()));
         }
-        Some(image) => container::runtime(
-            ProjectService { image, command, env, ..ProjectService::default() },
-            args,
-        )?,
-        None => {
-            let folder = folder.transpose()?;
-            Runtime::Program(Program { command, env, files, stdio, folder, ..Program::default() })
-        }
-    };
-    let mut spec = new_spec(args, runtime)?;
-    if !args.messages {
-        spec.limits.memory_mib = AgentLimits::MAX_MEMORY_MIB;
+        let service = ProjectService { image, command, env, ..ProjectService::default() };
+        return container::runtime(service, args);
     }
-    // Port 0 leaves the choice of the number to the node.
-    let fixed_number = |number: u16| Some(number).filter(|number| *number > 0);
+
+    let folder = match &args.folder {
+        Some(folder) => Some(canonical_folder(folder)?),
+        None => None,
+    };
+    Ok(Runtime::Program(Program { command, env, files, stdio, folder, ..Program::default() }))
+}
+
+fn canonical_folder(folder: &Path) -> CliResult<String> {
+    match dunce::canonicalize(folder) {
+        Ok(path) => Ok(path.display().to_string()),
+        Err(error) => Err(CliError::Usage(format!("the folder {}: {error}", folder.display()))),
+    }
+}
+
+/// Adds the ports of `--port` and `--tcp`.
+fn add_ports(spec: &mut AgentSpec, args: &StartArgs) {
     if let Some(number) = args.port {
         let path = args.health.clone();
         let timeout_ms = args.health_timeout.map(text::millis);
         let health = HealthCheck { path, timeout_ms, ..HealthCheck::default() };
-        let protocol = match (args.reach.mcp, args.reach.models) {
-            (true, _) => PortProtocol::Mcp,
-            (false, true) => PortProtocol::Openai,
-            (false, false) => PortProtocol::Http,
+        let protocol = if args.reach.mcp {
+            PortProtocol::Mcp
+        } else if args.reach.models {
+            PortProtocol::Openai
+        } else {
+            PortProtocol::Http
         };
+
         spec.add_port(Port {
             number: fixed_number(number),
             protocol,
@@ -158,15 +206,17 @@ fn program_spec(args: &StartArgs) -> CliResult<AgentSpec> {
             ..Port::default()
         });
     }
+
     if let Some(number) = args.tcp {
         let name = "tcp".to_owned();
         let protocol = PortProtocol::Tcp;
         spec.add_port(Port { name, protocol, number: fixed_number(number), ..Port::default() });
     }
-    if !spec.ports.is_empty() || args.reach.mcp || args.image.is_some() {
-        spec.limits.start_ms = SERVER_START_MS;
-    }
-    with_clients(spec, args)
+}
+
+/// Returns `None` for port 0, which leaves the choice of the number to the node.
+fn fixed_number(number: u16) -> Option<u16> {
+    if number == 0 { None } else { Some(number) }
 }
 
 /// Applies the options that concern the clients of all ports.
@@ -174,20 +224,26 @@ fn with_clients(mut spec: AgentSpec, args: &StartArgs) -> CliResult<AgentSpec> {
     let reach = &args.reach;
     let options =
         [("origin", !reach.origin.is_empty()), ("lan", reach.lan), ("affinity", reach.affinity)];
-    if let Some((option, _)) = options.iter().find(|(_, is_set)| *is_set && spec.ports.is_empty()) {
+    if spec.ports.is_empty()
+        && let Some((option, _)) = options.iter().find(|(_, is_set)| *is_set)
+    {
         return Err(CliError::Usage(format!("`--{option}` needs `--port` or `--tcp`")));
     }
+
     for port in &mut spec.ports {
         port.origins.clone_from(&reach.origin);
         port.reach = if reach.lan { PortReach::Lan } else { PortReach::Cluster };
         port.affinity = reach.affinity;
     }
+
     Ok(spec)
 }
 
 fn new_spec(args: &StartArgs, runtime: Runtime) -> CliResult<AgentSpec> {
-    let missing_name = || CliError::Usage("the agent needs a name".to_owned());
-    Ok(AgentSpec::new(args.name.clone().ok_or_else(missing_name)?, runtime))
+    let Some(name) = args.name.clone() else {
+        return Err(CliError::Usage("the agent needs a name".to_owned()));
+    };
+    Ok(AgentSpec::new(name, runtime))
 }
 
 /// Adds the files of `folder` that the command names by relative paths. This is needed because an
@@ -198,29 +254,29 @@ fn add_command_files(
     files: &mut Vec<SpecFile>,
 ) -> CliResult<()> {
     for (index, argument) in command.iter_mut().enumerate() {
-        // For an option such as `--config=Caddyfile`, the value after `=` may be a path.
-        let is_option = index > 0 && argument.starts_with('-');
-        let start = if is_option {
-            argument.find('=').map_or(argument.len(), |equals_index| equals_index + 1)
-        } else {
-            0
-        };
+        let is_program = index == 0;
+        let start = if is_program { 0 } else { value_start(argument) };
+
         // A file of the agent needs a path that every system understands.
-        let stated_path = Path::new(argument.split_at(start).1);
+        let (_, value) = argument.split_at(start);
+        let stated_path = Path::new(value);
         if cfg!(windows) && !stated_path.has_root() && folder.join(stated_path).is_file() {
             *argument = argument.replace('\\', "/");
         }
+
         let (option, word) = argument.split_at(start);
         let relative_path = relative_program(word);
-        let is_path = relative_path.is_some() || (index > 0 && !Path::new(word).has_root());
+        let is_path = relative_path.is_some() || (!is_program && !Path::new(word).has_root());
         let path = relative_path.unwrap_or(word).to_owned();
         let from = folder.join(word);
-        if !is_path || files.iter().any(|file| file.path == path) {
+        let is_sent = files.iter().any(|file| file.path == path);
+        if !is_path || is_sent {
             continue;
         }
+
         if !from.is_file() {
             // Only the program must exist; other words need not be paths at all.
-            if index > 0 {
+            if !is_program {
                 continue;
             }
             let text = format!(
@@ -229,52 +285,81 @@ fn add_command_files(
             );
             return Err(CliError::Usage(text));
         }
+
         // A path with `..` or similar cannot be kept: the file is sent under its name only, and the
         // argument is rewritten.
         let needs_rename = path.split('/').any(|part| matches!(part, "" | "." | ".."));
-        let Some(name) = from.file_name().filter(|_| needs_rename) else {
+        if needs_rename && let Some(name) = from.file_name() {
+            let name = name.to_string_lossy().into_owned();
+            *argument = format!("{option}./{name}");
+            files.push(read_file(&from, name)?);
+        } else {
             files.push(read_file(&from, path)?);
-            continue;
-        };
-        let name = name.to_string_lossy().into_owned();
-        *argument = format!("{option}./{name}");
-        files.push(read_file(&from, name)?);
+        }
     }
+
     Ok(())
+}
+
+/// Returns the position at which a path may begin in `argument`. In an option such as
+/// `--config=Caddyfile`, that is after the `=`.
+fn value_start(argument: &str) -> usize {
+    if !argument.starts_with('-') {
+        return 0;
+    }
+
+    match argument.find('=') {
+        Some(equals_index) => equals_index + 1,
+        None => argument.len(),
+    }
 }
 
 /// Lists the files that are sent with an agent, and warns of databases and of scripts with CRLF
 /// line ends among them.
 pub(super) fn describe_files(spec: &AgentSpec) -> Vec<String> {
-    /// Extensions of the files of SQLite, `DuckDB`, Redis, LMDB and Bolt.
-    const DATABASES: [&str; 7] = ["db", "sqlite", "sqlite3", "duckdb", "rdb", "mdb", "bolt"];
-
     let Runtime::Program(Program { files, folder, .. }) = &spec.runtime else { return Vec::new() };
-    if let (Some(folder), Some(_)) = (folder, &spec.data) {
+    if spec.data.is_some()
+        && let Some(folder) = folder
+    {
         return vec![format!(
             "warning: files in {folder} stay on their computer and get no snapshots; only those in \
              $COVEY_DATA do. To keep all files, use `--data-from` in place of `--folder`"
         )];
     }
 
+    if files.is_empty() {
+        return Vec::new();
+    }
+
     let paths: Vec<&str> = files.iter().map(|file| &*file.path).collect();
-    let file_list =
-        (!paths.is_empty()).then(|| format!("files of {}: {}", spec.name, paths.join(", ")));
-    let warning = |SpecFile { path, contents, .. }: &SpecFile| {
-        let extension = path.rsplit_once('.').map_or("", |(_, extension)| extension);
-        let is_database =
-            contents.starts_with(b"SQLite format 3\0") || DATABASES.contains(&extension);
-        if is_database && spec.data.is_none() {
-            return Some(format!(
-                "warning: {path} looks like a database. Each start gets a fresh copy: keep its \
-                 changes with `--keep-data`, or work on the original with `--folder .`"
-            ));
-        }
-        (extension == "sh" && contents.windows(2).any(|pair| pair == b"\r\n")).then(|| {
-            format!("warning: {path} has the line ends of Windows (CRLF): `dos2unix {path}`")
-        })
-    };
-    file_list.into_iter().chain(files.iter().filter_map(warning)).collect()
+    let mut lines = vec![format!("files of {}: {}", spec.name, paths.join(", "))];
+    lines.extend(files.iter().filter_map(|file| file_warning(spec, file)));
+    lines
+}
+
+/// Returns a warning if `file` will probably not work as its user expects.
+fn file_warning(spec: &AgentSpec, file: &SpecFile) -> Option<String> {
+    /// Extensions of the files of SQLite, `DuckDB`, Redis, LMDB and Bolt.
+    const DATABASES: [&str; 7] = ["db", "sqlite", "sqlite3", "duckdb", "rdb", "mdb", "bolt"];
+
+    let SpecFile { path, contents, .. } = file;
+    let extension = path.rsplit_once('.').map_or("", |(_, extension)| extension);
+
+    let is_database = contents.starts_with(b"SQLite format 3\0") || DATABASES.contains(&extension);
+    if is_database && spec.data.is_none() {
+        return Some(format!(
+            "warning: {path} looks like a database. Each start gets a fresh copy: keep its \
+             changes with `--keep-data`, or work on the original with `--folder .`"
+        ));
+    }
+
+    if extension == "sh" && contents.windows(2).any(|pair| pair == b"\r\n") {
+        return Some(format!(
+            "warning: {path} has the line ends of Windows (CRLF): `dos2unix {path}`"
+        ));
+    }
+
+    None
 }
 
 /// Reads a specification in which `runtime.files` may be paths relative to the specification.
@@ -285,20 +370,28 @@ fn from_file(path: &Path, args: &StartArgs) -> CliResult<AgentSpec> {
     let text = fs::read_to_string(path).map_err(|error| usage(&error))?;
     let mut spec: Value = serde_json::from_str(&text).map_err(|error| usage(&error))?;
     let fields = spec.as_object_mut().ok_or_else(|| usage(&"expected an object"))?;
+
+    // A name on the command line fills in a missing name, but must not contradict the file.
     if let Some(requested_name) = &args.name {
         let name = fields.entry("name").or_insert_with(|| requested_name.as_str().into());
         if name != requested_name.as_str() {
             return Err(usage(&format!("it names {name}, not \"{requested_name}\"")));
         }
     }
+
+    // Replace each path by the file that it names.
     let folder = path.parent().unwrap_or(Path::new("."));
-    let files = fields.get_mut("runtime").and_then(|runtime| runtime.get_mut("files"));
-    for file in files.and_then(Value::as_array_mut).into_iter().flatten() {
-        if let Some(relative_path) = file.as_str().map(str::to_owned) {
-            let spec_file = read_file(&folder.join(&relative_path), relative_path)?;
-            *file = covey_node::control::to_json(&spec_file);
+    if let Some(runtime) = fields.get_mut("runtime")
+        && let Some(Value::Array(files)) = runtime.get_mut("files")
+    {
+        for file in files {
+            if let Some(relative_path) = file.as_str().map(str::to_owned) {
+                let spec_file = read_file(&folder.join(&relative_path), relative_path)?;
+                *file = covey_node::control::to_json(&spec_file);
+            }
         }
     }
+
     serde_json::from_value(spec).map_err(|error| usage(&error))
 }
 
@@ -307,23 +400,25 @@ fn named_file(text: &str) -> CliResult<SpecFile> {
     let (from, name) = match text.rsplit_once('=') {
         Some((from, name)) => (PathBuf::from(from), name.to_owned()),
         None => {
-            let name = Path::new(text).file_name().and_then(|name| name.to_str());
-            let name = name.ok_or_else(|| CliError::Usage(format!("{text:?} is not a file")))?;
+            let Some(name) = Path::new(text).file_name().and_then(|name| name.to_str()) else {
+                return Err(CliError::Usage(format!("{text:?} is not a file")));
+            };
             (PathBuf::from(text), name.to_owned())
         }
     };
+
     if from.is_dir() {
         return Err(CliError::Usage(format!("the folder {} keeps its name", from.display())));
     }
     read_file(&from, name)
 }
 
+/// Reads the local file `from`, which the agent will find at `path`.
 fn read_file(from: &Path, path: String) -> CliResult<SpecFile> {
-    let usage = |error: std::io::Error| {
+    let contents = fs::read(from).map_err(|error| {
         CliError::Usage(format!("cannot read the file {}: {error}", from.display()))
-    };
-    let contents = fs::read(from).map_err(usage)?.into();
-    Ok(SpecFile { path, contents, executable: is_executable(from) })
+    })?;
+    Ok(SpecFile { path, contents: contents.into(), executable: is_executable(from) })
 }
 
 #[cfg(unix)]

@@ -203,9 +203,12 @@ pub(super) fn add_to(error: &mut clap::Error, arguments: &[OsString]) {
     if !matches!(error.kind(), ErrorKind::InvalidSubcommand | ErrorKind::UnknownArgument) {
         return;
     }
+
     let unknown_word =
         error.get(ContextKind::InvalidSubcommand).or_else(|| error.get(ContextKind::InvalidArg));
     let Some(ContextValue::String(unknown_word)) = unknown_word else { return };
+
+    // Follow the subcommands up to the unknown word. `path` collects their names.
     let root = Covey::command();
     let mut words = arguments.iter().skip(1).filter_map(|word| word.to_str());
     let mut path = Vec::new();
@@ -216,19 +219,25 @@ pub(super) fn add_to(error: &mut clap::Error, arguments: &[OsString]) {
             path.push(verb.get_name());
         }
     }
+
     // Everyday verbs work with and without `agent`, as in `covey agent stop` and `covey stop`.
     let path = path.strip_prefix(&["agent"]).unwrap_or(&path).join(" ");
+
+    // The unknown word may be a verb before its noun, or a noun after its verb.
     let word_order_tip = match words.next() {
         Some(next_word) if path.is_empty() => noun_first_tip(&root, next_word, unknown_word),
-        Some(_) | None => noun_first_tip(&root, unknown_word, &path),
+        _ => noun_first_tip(&root, unknown_word, &path),
     };
-    let has_similar = error.get(ContextKind::SuggestedSubcommand).is_some();
-    let tip = word_order_tip
+    let mut tip = word_order_tip
         .or_else(|| listed_tip(&path, unknown_word))
-        .or_else(|| other_level_tip(&root, &path, unknown_word))
-        .or_else(|| {
-            verb_list_tip(command, &path).filter(|_| !has_similar && !unknown_word.starts_with('-'))
-        });
+        .or_else(|| other_level_tip(&root, &path, unknown_word));
+
+    // The list of all verbs is the last resort, and a similar spelling from clap takes precedence.
+    let has_similar = error.get(ContextKind::SuggestedSubcommand).is_some();
+    if tip.is_none() && !has_similar && !unknown_word.starts_with('-') {
+        tip = verb_list_tip(command, &path);
+    }
+
     if let Some(tip) = tip {
         error.remove(ContextKind::SuggestedSubcommand);
         error.remove(ContextKind::SuggestedArg);
@@ -236,14 +245,20 @@ pub(super) fn add_to(error: &mut clap::Error, arguments: &[OsString]) {
     }
 }
 
+/// Returns the first entry of `TIPS` for `unknown_word` after the command `path`.
 fn listed_tip(path: &str, unknown_word: &str) -> Option<String> {
-    let is_match =
-        |word: &&str| *word == unknown_word || (*word == ANY && !unknown_word.starts_with('-'));
-    let mut tips = TIPS.iter().filter(|(command, ..)| *command == path);
-    tips.find(|(_, words, _)| words.iter().any(is_match)).map(|(.., tip)| (*tip).to_owned())
+    let is_option = unknown_word.starts_with('-');
+    for &(command, words, tip) in TIPS {
+        let is_match = words.contains(&unknown_word) || (!is_option && words.contains(&ANY));
+        if command == path && is_match {
+            return Some(tip.to_owned());
+        }
+    }
+
+    None
 }
 
-/// Returns the command with verbs whose name is `word`, in the singular or the plural.
+/// Finds the noun, a command with subcommands, that `word` names in the singular or the plural.
 fn find_noun<'a>(root: &'a Command, word: &str) -> Option<&'a Command> {
     let names = [word, word.strip_suffix('s').unwrap_or(word)];
     names.iter().filter_map(|name| root.find_subcommand(name)).find(|noun| noun.has_subcommands())
@@ -264,14 +279,25 @@ fn other_level_tip(root: &Command, path: &str, word: &str) -> Option<String> {
         let verb = if noun.find_subcommand("ls").is_some() { "ls" } else { "--help" };
         return Some(format!("the command is `covey {name}`, as in `covey {name} {verb}`"));
     }
-    let nouns = root.get_subcommands().filter(|noun| noun.find_subcommand(word).is_some());
-    let lines: Vec<_> = nouns.map(|noun| format!("`covey {} {word}`", noun.get_name())).collect();
-    (path.is_empty() && !lines.is_empty()).then(|| format!("try {}", lines.join(" or ")))
+
+    let commands: Vec<_> = root
+        .get_subcommands()
+        .filter(|noun| noun.find_subcommand(word).is_some())
+        .map(|noun| format!("`covey {} {word}`", noun.get_name()))
+        .collect();
+    if !path.is_empty() || commands.is_empty() {
+        return None;
+    }
+
+    Some(format!("try {}", commands.join(" or ")))
 }
 
 /// Lists the verbs of a noun.
 fn verb_list_tip(noun: &Command, path: &str) -> Option<String> {
     let verbs: Vec<&str> = noun.get_subcommands().map(Command::get_name).collect();
-    let is_noun = !path.is_empty() && !verbs.is_empty();
-    is_noun.then(|| format!("the verbs of `covey {path}` are {}", verbs.join(", ")))
+    if path.is_empty() || verbs.is_empty() {
+        return None;
+    }
+
+    Some(format!("the verbs of `covey {path}` are {}", verbs.join(", ")))
 }

@@ -1,9 +1,12 @@
-//! Implements `covey task`.
+//! Implements `covey task` and `covey balancer`.
+//!
+//! A task is a piece of work for any agent that has the required capabilities. Tasks that need the
+//! same capabilities wait in one queue, and the balancer assigns them to agents by a strategy.
 
 use std::time::Duration;
 
 use covey_cluster_logic::tasks::{
-    AgentLoadView, BalancerView, PreviewView, Queue, Stuck, TaskPhase, TaskView, TasksWaited,
+    AgentLoadView, BalancerView, PreviewView, QueueView, Stuck, TaskPhase, TaskView, TasksWaited,
 };
 use covey_node::control::{
     CancelTasks, GetBalancer, GetTask, ListTasks, NewTaskRequest, PreviewBalancer, SetBalancer,
@@ -37,6 +40,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: TaskVerb) -> CliResult
             out.result(&response, || format!("cancelled {} tasks", response.tasks.len()));
         }
     }
+
     Ok(())
 }
 
@@ -56,8 +60,12 @@ async fn submit(client: &Client, out: &Out, args: SubmitArgs) -> CliResult<()> {
         wait: should_wait,
         session,
     } = args;
-    let invalid_key = || CliError::Failed("a key has 1 to 64 bytes".to_owned());
-    let key = key_text.map(|text| parse_key(&text).ok_or_else(invalid_key)).transpose()?;
+
+    let key = match key_text.as_deref().map(parse_key) {
+        Some(Some(key)) => Some(key),
+        Some(None) => return Err(CliError::Failed("a key has 1 to 64 bytes".to_owned())),
+        None => None,
+    };
     let request = NewTaskRequest {
         capabilities: cap,
         method,
@@ -70,12 +78,14 @@ async fn submit(client: &Client, out: &Out, args: SubmitArgs) -> CliResult<()> {
         pay,
         check,
     };
-    let tasks =
-        std::iter::repeat_n(request, usize::try_from(times).unwrap_or(usize::MAX)).collect();
+
+    let count = usize::try_from(times).unwrap_or(usize::MAX);
+    let tasks = std::iter::repeat_n(request, count).collect();
     let response = client.request(&SubmitTasks { tasks, session, traceparent: None }).await?;
     if should_wait {
         return wait(client, out, response.tasks, MAX_WAIT).await;
     }
+
     out.result(&response, || {
         response.tasks.iter().map(u64::to_string).collect::<Vec<_>>().join(" ")
     });
@@ -86,17 +96,19 @@ async fn wait(client: &Client, out: &Out, tasks: Vec<u64>, timeout: Duration) ->
     let request = WaitForTasks { tasks, wait_ms: text::millis(timeout) };
     let response = client.request_within(&request, timeout + RESPONSE_TIMEOUT).await?;
     let TasksWaited { tasks, evicted } = &response;
+
     out.result(&response, || {
-        let task_text = match tasks.as_slice() {
-            [] => None,
-            [task] => Some(task_details(task)),
-            tasks_to_list => Some(task_table(tasks_to_list)),
+        let mut lines = match tasks.as_slice() {
+            [] => Vec::new(),
+            [task] => vec![task_details(task)],
+            several => vec![task_table(several)],
         };
-        let evicted_lines = evicted
-            .iter()
-            .map(|id| format!("task {id} has ended, and its result is no longer stored"));
-        task_text.into_iter().chain(evicted_lines).collect::<Vec<_>>().join("\n")
+        for id in evicted {
+            lines.push(format!("task {id} has ended, and its result is no longer stored"));
+        }
+        lines.join("\n")
     });
+
     let phases: Vec<_> = tasks.iter().map(|task| task.state).collect();
     check_done(&phases, evicted.len())
 }
@@ -109,9 +121,13 @@ fn check_done(phases: &[TaskPhase], evicted_count: usize) -> CliResult<()> {
     if done_count == total {
         return Ok(());
     }
+
     let text = format!("{done_count} of {total} tasks are done");
-    let is_open = |phase: &TaskPhase| matches!(phase, TaskPhase::Queued | TaskPhase::Running);
-    Err(if phases.iter().any(is_open) { CliError::TimedOut(text) } else { CliError::Failed(text) })
+    if phases.iter().any(|phase| matches!(phase, TaskPhase::Queued | TaskPhase::Running)) {
+        Err(CliError::TimedOut(text))
+    } else {
+        Err(CliError::Failed(text))
+    }
 }
 
 fn task_details(task: &TaskView) -> String {
@@ -123,20 +139,21 @@ fn task_details(task: &TaskView) -> String {
 }
 
 fn task_table(tasks: &[TaskView]) -> String {
-    let row = |task: &TaskView| {
-        vec![
+    let mut rows = Vec::new();
+    for task in tasks {
+        rows.push(vec![
             task.task.to_string(),
             task.queue.clone(),
             task.method.clone(),
             phase(task.state).to_owned(),
-            task.agent.as_ref().map_or_else(|| "-".to_owned(), ToString::to_string),
+            text::or_dash(task.agent.as_ref()),
             task.attempt.to_string(),
             text::span(Duration::from_millis(task.elapsed_ms)),
             price_text(task),
             task.reason.clone().unwrap_or_default(),
-        ]
-    };
-    let rows: Vec<_> = tasks.iter().map(row).collect();
+        ]);
+    }
+
     let titles =
         [">TASK", "QUEUE", "METHOD", "STATE", "AGENT", ">ATTEMPT", ">AGE", ">PRICE", "REASON"];
     table(&titles, &rows)
@@ -178,8 +195,10 @@ pub(super) async fn balancer(
             client.show(out, &request, |previews| preview_table(previews)).await?;
         }
         Some(BalancerVerb::Set { strategy, queue }) => {
-            let queue_name =
-                queue.as_ref().map_or_else(|| "all queues".to_owned(), Queue::to_string);
+            let queue_name = match &queue {
+                Some(queue) => queue.to_string(),
+                None => "all queues".to_owned(),
+            };
             client.request(&SetBalancer { queue, strategy: Some(strategy) }).await?;
             out.done(&format!("strategy of {queue_name}: {strategy}"));
         }
@@ -188,42 +207,21 @@ pub(super) async fn balancer(
             client.change(out, &request, "the queue uses the default strategy").await?;
         }
     }
+
     Ok(())
 }
 
+/// Formats the queues, the load of each agent, and the strategies with a mark at the default.
 fn balancer_tables(view: &BalancerView, names: &NodeNameTable) -> String {
-    let queues = view.queues.iter().map(|queue| {
-        vec![
-            queue.queue.clone(),
-            format!("{}{}", queue.strategy, if queue.own { " (own)" } else { "" }),
-            queue.waiting.to_string(),
-            queue.running.to_string(),
-            queue.agents.to_string(),
-            queue.stuck.map_or("", stuck_reason_text).to_owned(),
-        ]
-    });
-    let queues: Vec<_> = queues.collect();
-    let agent = |load: &AgentLoadView| {
-        vec![
-            load.agent.to_string(),
-            load.node.map_or_else(|| "-".to_owned(), |node| names.of(node)),
-            format!("{}{}", load.in_flight, if load.overloaded { " (full)" } else { "" }),
-            load.latency_us.map_or_else(
-                || "-".to_owned(),
-                |latency| text::span(Duration::from_micros(latency)),
-            ),
-            load.ask_thousandths.map_or_else(|| "-".to_owned(), node::thousandths),
-            load.assigned.to_string(),
-            load.done.to_string(),
-            load.failed.to_string(),
-        ]
-    };
-    let agents: Vec<_> = view.agents.iter().map(agent).collect();
-    let strategies = view.strategies.iter().map(|strategy| {
-        let mark = if strategy.strategy == view.strategy { "*" } else { " " };
-        vec![format!("{mark} {}", strategy.strategy), strategy.description.clone()]
-    });
-    let strategies: Vec<_> = strategies.collect();
+    let queues: Vec<_> = view.queues.iter().map(queue_row).collect();
+    let agents: Vec<_> = view.agents.iter().map(|load| load_row(load, names)).collect();
+
+    let mut strategies = Vec::new();
+    for entry in &view.strategies {
+        let mark = if entry.strategy == view.strategy { "*" } else { " " };
+        strategies.push(vec![format!("{mark} {}", entry.strategy), entry.description.clone()]);
+    }
+
     [
         table(&["QUEUE", "STRATEGY", ">QUEUED", ">RUNNING", ">AGENTS", "BLOCKED BY"], &queues),
         table(
@@ -235,34 +233,62 @@ fn balancer_tables(view: &BalancerView, names: &NodeNameTable) -> String {
     .join("\n\n")
 }
 
+fn queue_row(queue: &QueueView) -> Vec<String> {
+    vec![
+        queue.queue.clone(),
+        format!("{}{}", queue.strategy, if queue.own { " (own)" } else { "" }),
+        queue.waiting.to_string(),
+        queue.running.to_string(),
+        queue.agents.to_string(),
+        queue.stuck.map_or("", stuck_reason_text).to_owned(),
+    ]
+}
+
+fn load_row(load: &AgentLoadView, names: &NodeNameTable) -> Vec<String> {
+    let latency = load.latency_us.map(Duration::from_micros);
+    vec![
+        load.agent.to_string(),
+        text::or_dash(load.node.map(|node| names.of(node))),
+        format!("{}{}", load.in_flight, if load.overloaded { " (full)" } else { "" }),
+        text::or_dash(latency.map(text::span)),
+        text::or_dash(load.ask_thousandths.map(node::thousandths)),
+        load.assigned.to_string(),
+        load.done.to_string(),
+        load.failed.to_string(),
+    ]
+}
+
+/// Shows how many tasks each agent (a row) would get under each strategy (a column).
 fn preview_table(previews: &[PreviewView]) -> String {
     let mut header = vec!["AGENT".to_owned(), ">RUNNING".to_owned()];
     header.extend(previews.iter().map(|preview| format!(">{}", preview.strategy.word())));
     let header: Vec<&str> = header.iter().map(String::as_str).collect();
+
+    // Every preview lists the same agents in the same order.
     let shares = previews.first().map(|preview| preview.shares.as_slice()).unwrap_or_default();
-    let row =
-        |(index, share): (usize, &covey_cluster_logic::tasks::ShareView)| {
-            let mut row = vec![share.agent.to_string(), share.in_flight.to_string()];
-            row.extend(previews.iter().map(|preview| {
-                preview.shares.get(index).map_or(0, |share| share.tasks).to_string()
-            }));
-            row
-        };
-    let rows: Vec<_> = shares.iter().enumerate().map(row).collect();
-    let summaries = previews.iter().map(|preview| {
-        let reason = preview.stuck.map_or("", stuck_reason_text);
-        let strategy = preview.strategy;
-        let spread = preview.spread_percent;
-        let count = preview.unassigned;
-        let remainder = if count == 0 {
-            String::new()
-        } else {
-            format!("; {count} tasks stay queued: {reason}")
-        };
-        format!("{strategy}: the busiest agent gets {spread} % of the mean{remainder}")
-    });
-    let summaries: Vec<_> = summaries.collect();
+    let mut rows = Vec::new();
+    for (index, share) in shares.iter().enumerate() {
+        let mut row = vec![share.agent.to_string(), share.in_flight.to_string()];
+        for preview in previews {
+            let task_count = preview.shares.get(index).map_or(0, |share| share.tasks);
+            row.push(task_count.to_string());
+        }
+        rows.push(row);
+    }
+
+    let summaries: Vec<_> = previews.iter().map(preview_summary).collect();
     format!("{}\n\n{}", table(&header, &rows), summaries.join("\n"))
+}
+
+fn preview_summary(preview: &PreviewView) -> String {
+    let PreviewView { strategy, spread_percent, unassigned, .. } = preview;
+    let summary = format!("{strategy}: the busiest agent gets {spread_percent} % of the mean");
+    if *unassigned == 0 {
+        return summary;
+    }
+
+    let reason = preview.stuck.map_or("", stuck_reason_text);
+    format!("{summary}; {unassigned} tasks stay queued: {reason}")
 }
 
 fn stuck_reason_text(reason: Stuck) -> &'static str {

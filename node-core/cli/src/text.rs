@@ -1,6 +1,6 @@
 //! Formats names, states, times and durations for the terminal.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, fmt::Display, time::Duration};
 
 use covey_cluster_logic::settings;
 use covey_node::observe::event_text::Sentence;
@@ -27,9 +27,22 @@ impl NodeNameTable {
         self.0.get(&node).cloned().unwrap_or_else(|| node.short())
     }
 
-    /// Renders a sentence of the node with these names.
+    /// Returns `true` if the name of `node` is known.
+    pub(super) fn contains(&self, node: NodeId) -> bool {
+        self.0.contains_key(&node)
+    }
+
+    /// Renders a sentence, with names in place of its node ids.
     pub(super) fn render(&self, sentence: &Sentence) -> String {
         sentence.to_text(|node| self.of(node))
+    }
+}
+
+/// Formats an optional cell of a table, with a dash for a missing value.
+pub(super) fn or_dash(value: Option<impl Display>) -> String {
+    match value {
+        Some(value) => value.to_string(),
+        None => "-".to_owned(),
     }
 }
 
@@ -146,17 +159,23 @@ pub(super) fn millis(span: Duration) -> u64 {
 /// Parses a number of CPUs such as `1.5`, and returns percent of one CPU.
 pub(super) fn parse_cpus(text: &str) -> Result<u32, String> {
     let (whole, fraction) = text.split_once('.').unwrap_or((text, ""));
-    let percent = format!("{whole}{fraction:0<2}").parse::<u32>().ok();
-    let percent = percent.filter(|percent| *percent > 0 && fraction.len() <= 2);
-    percent.ok_or_else(|| "expected a number of CPUs from 0.01, such as 0.5 or 2".to_owned())
+
+    // Padding the fraction to two digits multiplies by 100 without rounding: "1.5" becomes "150".
+    match format!("{whole}{fraction:0<2}").parse::<u32>() {
+        Ok(percent) if percent > 0 && fraction.len() <= 2 => Ok(percent),
+        _ => Err("expected a number of CPUs from 0.01, such as 0.5 or 2".to_owned()),
+    }
 }
 
 /// Describes the exit of an agent that should run: state, reason and last log line.
 pub(super) fn describe_exit(name: &Name, state: &str, last_exit: Option<&AgentExit>) -> String {
     let Some(exit) = last_exit else { return format!("{name} is {state}") };
 
-    let quote = exit.error_line().map(|line| format!(": {line:?}; more: `covey logs {name}`"));
-    let text = format!("{name} is {state}: {}{}", exit.reason, quote.unwrap_or_default());
+    let mut text = format!("{name} is {state}: {}", exit.reason);
+    if let Some(line) = exit.error_line() {
+        text.push_str(&format!(": {line:?}; more: `covey logs {name}`"));
+    }
+
     match exit_advice(exit) {
         Some(advice) => format!("{text}\n{advice}"),
         None => text,
@@ -178,7 +197,7 @@ fn exit_advice(exit: &AgentExit) -> Option<&'static str> {
              environment. Add `--folder .` to run the program in this folder, and name the \
              environment's interpreter, such as `.venv/bin/python`.",
         )
-    } else if mentions("package.json") && mentions("ENOENT") || mentions("MODULE_NOT_FOUND") {
+    } else if (mentions("package.json") && mentions("ENOENT")) || mentions("MODULE_NOT_FOUND") {
         Some(
             "Covey sends only the files that you name. Add `--file .` to send this whole folder, \
              or `--folder .` to run the program in it.",

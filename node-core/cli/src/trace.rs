@@ -1,4 +1,7 @@
 //! Implements `covey trace`.
+//!
+//! A trace records the timed steps, or spans, of one request through services, agents and tasks.
+//! The node collects the spans from the members, so a trace may be incomplete if one is silent.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -35,28 +38,31 @@ async fn show(client: &Client, out: &Out, id: String) -> CliResult<()> {
             return Ok(());
         }
     }
+
     show_correlated_events(client, out, id).await
 }
 
 async fn list(client: &Client, out: &Out) -> CliResult<()> {
     let list = client.request(&ListTraces {}).await?;
     let names = node::names_for(client, out).await?;
+
     out.result(&list, || {
-        let row = |trace: &TraceSummary| {
-            vec![
-                trace.trace.to_string(),
-                text::format_time(Wall(trace.start_us / 1_000)),
-                text::span(Duration::from_micros(trace.duration_us)),
-                trace.spans.to_string(),
-                trace.errors.to_string(),
-                trace.name.clone(),
-            ]
-        };
-        let rows: Vec<_> = list.traces.iter().map(row).collect();
+        let rows: Vec<_> = list.traces.iter().map(trace_row).collect();
         table(&["TRACE", "BEGAN", ">TOOK", ">STEPS", ">ERRORS", "REQUEST"], &rows)
     });
     note_silent(out, &list.silent, &names);
     Ok(())
+}
+
+fn trace_row(trace: &TraceSummary) -> Vec<String> {
+    vec![
+        trace.trace.to_string(),
+        text::format_time(Wall(trace.start_us / 1_000)),
+        text::span(Duration::from_micros(trace.duration_us)),
+        trace.spans.to_string(),
+        trace.errors.to_string(),
+        trace.name.clone(),
+    ]
 }
 
 /// Formats the steps of a trace as a tree.
@@ -64,10 +70,12 @@ fn span_tree(view: &TraceView, names: &NodeNameTable) -> String {
     let trace_start_us = view.spans.iter().map(|span| span.start_us).min().unwrap_or_default();
     let mut depths: BTreeMap<SpanId, usize> = BTreeMap::new();
     let mut rows = Vec::new();
+
     for span in &view.spans {
         let parent_depth = span.parent.and_then(|parent| depths.get(&parent));
         let depth = parent_depth.map_or(0, |depth| depth + 1);
         depths.insert(span.id, depth);
+
         rows.push(vec![
             format!("{}{}", "  ".repeat(depth), span.name),
             span.agent.to_string(),
@@ -77,9 +85,11 @@ fn span_tree(view: &TraceView, names: &NodeNameTable) -> String {
             span.error.clone().unwrap_or_default(),
         ]);
     }
+
     table(&["STEP", "AGENT", "NODE", ">AFTER", ">TOOK", "ERROR"], &rows)
 }
 
+/// Warns about the members that did not answer the request for their spans.
 fn note_silent(out: &Out, silent: &[NodeId], names: &NodeNameTable) {
     if !silent.is_empty() {
         let silent: Vec<_> = silent.iter().map(|node| names.of(*node)).collect();
@@ -90,6 +100,7 @@ fn note_silent(out: &Out, silent: &[NodeId], names: &NodeNameTable) {
 async fn show_correlated_events(client: &Client, out: &Out, correlation: String) -> CliResult<()> {
     let trace = client.request(&TraceEvents { correlation }).await?;
     let names = node::names_for(client, out).await?;
+
     out.result(&trace, || {
         let lines: Vec<_> = trace.events.iter().map(|event| event::line(event, &names)).collect();
         if lines.is_empty() {
@@ -98,7 +109,8 @@ async fn show_correlated_events(client: &Client, out: &Out, correlation: String)
             lines.join("\n")
         }
     });
-    if let (false, true) = (out.json, trace.more) {
+
+    if trace.more && !out.json {
         out.note("more events: search with --correlation and --oldest");
     }
     Ok(())

@@ -1,4 +1,7 @@
-//! Sentences about the places of agents that no snapshot includes.
+//! Warns about files of agents that no snapshot includes.
+//!
+//! Such an *unprotected place* is, for example, an excluded path or a link. Commands that deal
+//! with an agent's data name these places, so that nobody relies on a copy that does not exist.
 
 use covey_node::control::ListAgents;
 use covey_node_logic::node::AgentView;
@@ -19,19 +22,23 @@ pub(crate) async fn print(client: &Client, out: &Out, name: Option<&Name>) -> Cl
     print_each(client, out, name, sentence).await
 }
 
-/// Tells people what the agent `name` did not get of a folder that was copied into it.
+/// Tells people which parts of a folder were left out when it was copied to the agent `name`.
 pub(crate) async fn print_uncopied(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     print_each(client, out, Some(name), uncopied_sentence).await
 }
 
 fn uncopied_sentence(name: &Name, places: &[UnprotectedPlace]) -> Option<String> {
-    let mut places = places.to_vec();
-    places
-        .retain(|place| matches!(place, UnprotectedPlace::Excluded(_) | UnprotectedPlace::Link(_)));
-    let places = UnprotectedPlace::list(&places)?;
+    let uncopied: Vec<_> = places
+        .iter()
+        .filter(|place| matches!(place, UnprotectedPlace::Excluded(_) | UnprotectedPlace::Link(_)))
+        .cloned()
+        .collect();
+
+    let places = UnprotectedPlace::list(&uncopied)?;
     Some(format!("The copy for {name} leaves out {places}: keep your originals."))
 }
 
+/// Prints the `sentence` about the agent `name`, or about every agent if `name` is `None`.
 async fn print_each(
     client: &Client,
     out: &Out,
@@ -49,8 +56,12 @@ async fn print_each(
             lines.extend(sentence(base, &unprotected));
         }
     }
+
+    // The replicas of an agent yield the same sentence.
     lines.dedup();
-    lines.iter().for_each(|line| out.line(line));
+    for line in &lines {
+        out.line(line);
+    }
     Ok(())
 }
 

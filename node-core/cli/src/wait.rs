@@ -26,12 +26,13 @@ pub(super) async fn until<R: DeserializeOwned, T>(
     mut check: impl FnMut(&TopicTable<R>) -> ControlFlow<CliResult<T>, String>,
 ) -> CliResult<T> {
     let start = Instant::now();
+    let progress_time = start + PROGRESS_DELAY;
     let mut feed = client.watch(topic).await?;
     let mut rows = TopicTable::new();
     let mut awaited_condition = String::new();
     let mut last_message = String::new();
+
     loop {
-        let progress_time = start + PROGRESS_DELAY;
         let frame = tokio::select! {
             frame = timeout_at(start + limit, feed.next()) => frame,
             () = sleep_until(progress_time), if last_message != awaited_condition => {
@@ -40,12 +41,14 @@ pub(super) async fn until<R: DeserializeOwned, T>(
                 continue;
             }
         };
+
         match frame {
             Err(_) => return Err(CliError::TimedOut(format!("timed out: {awaited_condition}"))),
             Ok(Ok(None)) => return Err(CliError::Failed("the node stopped".to_owned())),
             Ok(Err(error)) => return Err(error),
             Ok(Ok(Some(frame))) => rows.apply(frame)?,
         }
+
         match check(&rows) {
             ControlFlow::Break(result) => return result,
             ControlFlow::Continue(text) => awaited_condition = text,

@@ -1,4 +1,7 @@
-//! Implements `covey workflow`.
+//! Implements `covey workflow`: starts, lists, shows and cancels workflows.
+//!
+//! A workflow is a set of steps that depend on each other, and that are undone after a failure.
+//! The cluster runs the steps; this module only sends the requests and formats the responses.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -22,10 +25,10 @@ const CHECK_INTERVAL_MS: u64 = 1_000;
 pub(super) async fn run(client: &Client, out: &Out, verb: WorkflowVerb) -> CliResult<()> {
     match verb {
         WorkflowVerb::Start { file, wait } => {
-            let file_error =
-                |error: String| CliError::Usage(format!("{}: {error}", file.display()));
-            let workflow = StartWorkflow::read(&file).map_err(file_error)?;
+            let workflow = StartWorkflow::read(&file)
+                .map_err(|error| CliError::Usage(format!("{}: {error}", file.display())))?;
             client.request(&workflow).await?;
+
             if wait {
                 return follow(client, out, workflow.name).await;
             }
@@ -42,6 +45,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: WorkflowVerb) -> CliRe
             out.done(&format!("cancelled {name}; its effects are being undone"));
         }
     }
+
     Ok(())
 }
 
@@ -49,23 +53,24 @@ pub(super) async fn run(client: &Client, out: &Out, verb: WorkflowVerb) -> CliRe
 async fn follow(client: &Client, out: &Out, name: Name) -> CliResult<()> {
     let request = GetWorkflow { name, wait_ms: Some(CHECK_INTERVAL_MS) };
     let mut last_states = BTreeMap::new();
+
     let view = loop {
         let view = client.request(&request).await?;
+
         for step in &view.steps {
             let has_changed = last_states.insert(step.name.clone(), step.state) != Some(step.state);
-            if has_changed
-                && !matches!(
-                    step.state,
-                    StepState::Waiting | StepState::Queued | StepState::Running
-                )
-            {
+            let is_pending =
+                matches!(step.state, StepState::Waiting | StepState::Queued | StepState::Running);
+            if has_changed && !is_pending {
                 out.note(&format!("{}: {}", step.name, step_state_text(step)));
             }
         }
+
         if matches!(view.workflow.state, WorkflowPhase::Done | WorkflowPhase::Failed) {
             break view;
         }
     };
+
     out.result(&view, || details(&view));
     match view.workflow.state {
         WorkflowPhase::Failed => Err(CliError::Exit(1)),
@@ -77,37 +82,41 @@ fn workflow_table(workflows: &[WorkflowRow]) -> String {
     if workflows.is_empty() {
         return "No workflows yet. Start one: covey workflow start FILE".to_owned();
     }
-    let row = |row: &WorkflowRow| {
-        vec![
-            row.name.to_string(),
-            if row.is_queued { "queued" } else { phase(row.state) }.to_owned(),
-            format!("{}/{}", row.ended, row.total),
-            text::format_time(row.at),
-            text::span(Duration::from_millis(row.elapsed_ms)),
-            row.reason.as_ref().map_or("", Excerpt::as_str).to_owned(),
-        ]
-    };
-    let rows: Vec<_> = workflows.iter().map(row).collect();
+
+    let rows: Vec<_> = workflows.iter().map(workflow_cells).collect();
     table(&["NAME", "STATE", ">STEPS", "STARTED", ">TOOK", "REASON"], &rows)
 }
 
+fn workflow_cells(row: &WorkflowRow) -> Vec<String> {
+    let state = if row.is_queued { "queued" } else { phase(row.state) };
+    vec![
+        row.name.to_string(),
+        state.to_owned(),
+        format!("{}/{}", row.ended, row.total),
+        text::format_time(row.at),
+        text::span(Duration::from_millis(row.elapsed_ms)),
+        row.reason.as_ref().map_or("", Excerpt::as_str).to_owned(),
+    ]
+}
+
+/// Formats one workflow, followed by the table of its steps.
 fn details(view: &WorkflowView) -> String {
-    let row = |step: &StepView| {
-        let tasks: Vec<String> = step.tasks.iter().map(u64::to_string).collect();
-        vec![
-            step.name.clone(),
-            step_state_text(step),
-            step.needs.join(" "),
-            // Show only the first task, because a step over a list may have a thousand.
-            tasks.first().map_or_else(String::new, |first| match tasks.len() {
-                1 => first.clone(),
-                count => format!("{first} and {} more", count - 1),
-            }),
-        ]
-    };
-    let rows: Vec<_> = view.steps.iter().map(row).collect();
+    let summary = workflow_table(std::slice::from_ref(&view.workflow));
+    let rows: Vec<_> = view.steps.iter().map(step_cells).collect();
     let steps = table(&["STEP", "STATE", "NEEDS", "TASKS"], &rows);
-    format!("{}\n\n{steps}", workflow_table(std::slice::from_ref(&view.workflow)))
+
+    format!("{summary}\n\n{steps}")
+}
+
+fn step_cells(step: &StepView) -> Vec<String> {
+    // Show only the first task, because a step over a list may have a thousand.
+    let tasks = match step.tasks.as_slice() {
+        [] => String::new(),
+        [only] => only.to_string(),
+        [first, rest @ ..] => format!("{first} and {} more", rest.len()),
+    };
+
+    vec![step.name.clone(), step_state_text(step), step.needs.join(" "), tasks]
 }
 
 /// Formats the state of a step, with its progress if it runs over a list, and the reason of a
@@ -129,6 +138,7 @@ fn step_state_text(step: &StepView) -> String {
         total => format!(" {}/{total}", step.ended),
     };
     let reason = step.reason.as_ref().map(|reason| format!(": {}", reason.as_str()));
+
     format!("{state}{progress}{}", reason.unwrap_or_default())
 }
 

@@ -1,4 +1,7 @@
 //! Changes of single fields of a specification, for `covey agent set`.
+//!
+//! Common fields have options of their own, such as `--image` and `--env`. Any other field is named
+//! by its dotted path in the JSON form of the specification, as in `limits.memory_mib=1024`.
 
 use covey_types::agent::{AgentSpec, Runtime};
 use serde_json::{Map, Value};
@@ -8,31 +11,48 @@ use crate::args::SetAgentArgs;
 /// Returns `spec` with the changes that the arguments name.
 pub(super) fn changed(mut spec: AgentSpec, args: &SetAgentArgs) -> Result<AgentSpec, String> {
     spec.replicas = args.replicas.unwrap_or(spec.replicas);
+
     if let Some(image) = &args.image {
         let Some(service) = spec.runtime.standalone_service_mut() else {
             return Err(needs_field(&spec, "a single container"));
         };
         service.image.clone_from(image);
     }
-    if !(args.env.is_empty() && args.unset.is_empty() && args.command.is_empty()) {
-        let (command, env) = if let Runtime::Program(program) = &mut spec.runtime {
-            (&mut program.command, &mut program.env)
-        } else if let Some(service) = spec.runtime.standalone_service_mut() {
-            (&mut service.command, &mut service.env)
-        } else {
-            return Err(needs_field(&spec, "a program or a single container"));
-        };
-        for name in &args.unset {
-            env.remove(name).ok_or_else(|| format!("there is no variable {name}"))?;
-        }
-        env.extend(args.env.iter().cloned());
-        if !args.command.is_empty() {
-            command.clone_from(&args.command);
-        }
+
+    if !args.env.is_empty() || !args.unset.is_empty() || !args.command.is_empty() {
+        change_command_and_env(&mut spec, args)?;
     }
-    args.fields.iter().try_fold(spec, |spec, (field, text)| with_field(&spec, field, text))
+
+    for (field, text) in &args.fields {
+        spec = with_field(&spec, field, text)?;
+    }
+    Ok(spec)
 }
 
+/// Applies `--env`, `--unset` and a new command to a program or a single container.
+fn change_command_and_env(spec: &mut AgentSpec, args: &SetAgentArgs) -> Result<(), String> {
+    let (command, env) = if let Runtime::Program(program) = &mut spec.runtime {
+        (&mut program.command, &mut program.env)
+    } else if let Some(service) = spec.runtime.standalone_service_mut() {
+        (&mut service.command, &mut service.env)
+    } else {
+        return Err(needs_field(spec, "a program or a single container"));
+    };
+
+    for name in &args.unset {
+        if env.remove(name).is_none() {
+            return Err(format!("there is no variable {name}"));
+        }
+    }
+    env.extend(args.env.iter().cloned());
+
+    if !args.command.is_empty() {
+        command.clone_from(&args.command);
+    }
+    Ok(())
+}
+
+/// Returns the error message for an option that applies only to another `kind` of agent.
 fn needs_field(spec: &AgentSpec, kind: &str) -> String {
     let example = "runtime.services.web.image=nginx:1";
     format!("{} is not {kind}; name the field instead, as in `{example}`", spec.name)
@@ -43,37 +63,58 @@ fn with_field(spec: &AgentSpec, field: &str, text: &str) -> Result<AgentSpec, St
     if field == "name" {
         return Err("an agent keeps its name".to_owned());
     }
-    let unknown = || format!("a specification has no field {field}");
-    let attempt = |value: Value| {
-        let is_removal = value.is_null();
-        let mut tree = serde_json::to_value(spec).map_err(|error| error.to_string())?;
-        *place(&mut tree, field).ok_or_else(unknown)? = value;
-        let changed: AgentSpec =
-            serde_json::from_value(tree).map_err(|error| format!("{field}: {error}"))?;
-        // A runtime skips unknown fields, for the sake of later versions.
-        let mut tree = serde_json::to_value(&changed).map_err(|error| error.to_string())?;
-        let is_kept = is_removal || place(&mut tree, field).is_some_and(|value| !value.is_null());
-        if is_kept { Ok(changed) } else { Err(unknown()) }
-    };
-    let as_json = serde_json::from_str::<Value>(text).ok().and_then(|value| attempt(value).ok());
-    as_json.map_or_else(|| attempt(Value::from(text)), Ok)
+
+    // `4` is a number for `replicas`, but a string for an environment variable.
+    if let Ok(value) = serde_json::from_str::<Value>(text)
+        && let Ok(changed) = with_value(spec, field, value)
+    {
+        return Ok(changed);
+    }
+
+    with_value(spec, field, Value::from(text))
 }
 
-/// Returns the value at a path, and adds the fields that are missing. An entry of a list is found by
-/// its name.
-fn place<'a>(tree: &'a mut Value, field: &str) -> Option<&'a mut Value> {
-    field.split('.').try_fold(tree, |value, key| {
+/// Returns `spec` with a field set to `value`. The value `null` removes the field.
+fn with_value(spec: &AgentSpec, field: &str, value: Value) -> Result<AgentSpec, String> {
+    let unknown_field = format!("a specification has no field {field}");
+    let is_removal = value.is_null();
+
+    let mut tree = serde_json::to_value(spec).map_err(|error| error.to_string())?;
+    let Some(slot) = value_at(&mut tree, field) else { return Err(unknown_field) };
+    *slot = value;
+    let changed: AgentSpec =
+        serde_json::from_value(tree).map_err(|error| format!("{field}: {error}"))?;
+
+    // The parser of a runtime skips unknown fields, because later versions may add some. A misspelt
+    // field therefore shows only by being absent after a round trip.
+    let mut round_trip = serde_json::to_value(&changed).map_err(|error| error.to_string())?;
+    if !is_removal && value_at(&mut round_trip, field).is_none_or(|value| value.is_null()) {
+        return Err(unknown_field);
+    }
+
+    Ok(changed)
+}
+
+/// Returns the value at a dotted path, and adds the fields that are missing. An entry of a list is
+/// found by its name.
+fn value_at<'a>(tree: &'a mut Value, field: &str) -> Option<&'a mut Value> {
+    let mut value = tree;
+
+    for key in field.split('.') {
         if value.is_null() {
             *value = Value::Object(Map::new());
         }
-        match value {
-            Value::Object(fields) => Some(fields.entry(key).or_insert(Value::Null)),
+
+        value = match value {
+            Value::Object(fields) => fields.entry(key).or_insert(Value::Null),
             Value::Array(entries) => entries
                 .iter_mut()
-                .find(|entry| entry.get("name").and_then(Value::as_str) == Some(key)),
-            Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => None,
-        }
-    })
+                .find(|entry| entry.get("name").and_then(Value::as_str) == Some(key))?,
+            Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => return None,
+        };
+    }
+
+    Some(value)
 }
 
 #[cfg(test)]

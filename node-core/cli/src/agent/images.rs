@@ -1,4 +1,7 @@
-//! Implements `covey agent images`, and the question of `covey agent undo`.
+//! Implements `covey agent images`, and the explanation that `covey agent undo` prints first.
+//!
+//! The command shows whether the registries have newer images for the containers of an agent, and
+//! sets whether Covey looks for such updates and installs them.
 
 use std::time::Duration;
 
@@ -26,6 +29,7 @@ use crate::{
 const POLL_INTERVAL: Duration = Duration::from_millis(100);
 const MAX_POLLS: usize = 50;
 
+/// Applies the options, and prints the state of the images.
 pub(super) async fn run(client: &Client, out: &Out, args: ImagesArgs) -> CliResult<()> {
     let ImagesArgs { name, check, updates, without_rollback } = args;
     if let Some(mode) = updates {
@@ -40,6 +44,8 @@ pub(super) async fn run(client: &Client, out: &Out, args: ImagesArgs) -> CliResu
         client
             .request_within(&CheckAgentImages { name: name.clone() }, PullAgentImages::TIMEOUT)
             .await?;
+
+        // If the result does not arrive in time, the earlier state is printed.
         for _ in 0..MAX_POLLS {
             view = client.request(&request).await?;
             if view.checked != checked_before {
@@ -57,15 +63,16 @@ pub(super) async fn run(client: &Client, out: &Out, args: ImagesArgs) -> CliResu
 /// Returns the rollback that undoes the latest update of images, and tells people its effects.
 pub(super) async fn plan_undo(client: &Client, out: &Out, name: &Name) -> CliResult<UndoView> {
     let view = client.request(&GetAgentImages { name: name.clone() }).await?;
-    let undo = view.undo.ok_or_else(|| {
-        CliError::Failed(format!(
+    let Some(undo) = view.undo else {
+        return Err(CliError::Failed(format!(
             "{name} has no update of images from the last week to undo; `covey agent history \
              {name}` lists its versions"
-        ))
-    })?;
+        )));
+    };
 
     let age = text::ago(clock::wall(), undo.at);
     out.note(&format!("This undoes the update of {} from {age} ago.", undo.services.join(", ")));
+
     if undo.with_data {
         out.note(&format!("Everything that {name} saved since then is set aside as a conflict."));
         let version = undo.version;
@@ -79,19 +86,22 @@ pub(super) async fn plan_undo(client: &Client, out: &Out, name: &Name) -> CliRes
     if let Some(places) = UnprotectedPlace::list(&view.unprotected) {
         out.note(&format!("Not restored: {places}."));
     }
+
     Ok(undo)
 }
 
+/// Formats the table of the images, followed by the update policy and the commands that apply now.
 fn describe(name: &Name, view: &ImagesView, names: &NodeNameTable) -> String {
-    let row = |row: &ServiceImageView| {
-        vec![row.service.clone(), row.image.clone(), state_label(row.state).to_owned()]
-    };
-    let rows: Vec<_> = view.services.iter().map(row).collect();
+    let rows: Vec<_> = view.services.iter().map(image_row).collect();
     let mut lines = vec![table(&["SERVICE", "IMAGE", "STATE"], &rows), String::new()];
 
-    let age = |at| text::ago(clock::wall(), at);
-    lines.extend(view.checked.map(|at| format!("Checked {} ago.", age(at))));
-    lines.extend(view.error.as_ref().map(|error| format!("Could not check {error}")));
+    if let Some(checked) = view.checked {
+        lines.push(format!("Checked {} ago.", text::ago(clock::wall(), checked)));
+    }
+    if let Some(error) = &view.error {
+        lines.push(format!("Could not check {error}"));
+    }
+
     lines.push(match (view.mode, UnprotectedPlace::list(&view.obstacles)) {
         (UpdateMode::Off, _) => "Covey doesn't look for updates.".to_owned(),
         (UpdateMode::Notify, _) => "Covey looks for updates daily, and tells you.".to_owned(),
@@ -109,9 +119,15 @@ fn describe(name: &Name, view: &ImagesView, names: &NodeNameTable) -> String {
         lines.push(format!("Update now: covey agent pull {name}"));
     }
     if let Some(undo) = &view.undo {
-        lines.push(format!("Undo the update from {} ago: covey agent undo {name}", age(undo.at)));
+        let age = text::ago(clock::wall(), undo.at);
+        lines.push(format!("Undo the update from {age} ago: covey agent undo {name}"));
     }
+
     lines.join("\n")
+}
+
+fn image_row(view: &ServiceImageView) -> Vec<String> {
+    vec![view.service.clone(), view.image.clone(), state_label(view.state).to_owned()]
 }
 
 fn state_label(state: ImageState) -> &'static str {

@@ -1,4 +1,7 @@
 //! Implements `covey stop` and `covey restart`, which wait for their outcome.
+//!
+//! All requests are sent before the first wait, so that several agents stop or restart at the same
+//! time.
 
 use std::{ops::ControlFlow, time::Duration};
 
@@ -43,6 +46,8 @@ pub(super) async fn change(
     limit: Option<Duration>,
 ) -> CliResult<()> {
     check_names(client, names).await?;
+
+    // The instances from before the request are needed to recognise the restarted ones.
     let mut earlier_instances = Vec::new();
     for name in names.iter().cloned() {
         earlier_instances.push(instances(client, &name).await?);
@@ -55,8 +60,8 @@ pub(super) async fn change(
     let mut are_all_complete = true;
     for (name, agents) in names.iter().zip(&earlier_instances) {
         // An agent that is out of reach, or waits for a computer, could take any time.
-        let should_wait = limit != Some(Duration::ZERO)
-            && agents.iter().all(|agent| agent.health != AgentHealth::Waiting);
+        let is_any_waiting = agents.iter().any(|agent| agent.health == AgentHealth::Waiting);
+        let should_wait = limit != Some(Duration::ZERO) && !is_any_waiting;
         if should_wait {
             for agent in agents {
                 match change {
@@ -78,6 +83,7 @@ pub(super) async fn change(
     Ok(())
 }
 
+/// Waits until the agent is no longer active, or no longer listed.
 async fn wait_for_stop(
     client: &Client,
     out: &Out,
@@ -85,16 +91,18 @@ async fn wait_for_stop(
     limit: Option<Duration>,
 ) -> CliResult<()> {
     let limit = limit.unwrap_or(START_MARGIN + Duration::from_millis(before.stop_ms));
-    let check = |agents: &TopicTable<AgentView>| {
+
+    wait::until(client, out, &Topic::Agents, limit, |agents: &TopicTable<AgentView>| {
         let phase = agents.rows.get(before.id.as_str()).and_then(|agent| agent.phase);
         if phase.is_some_and(AgentPhase::is_active) {
             return ControlFlow::Continue(format!("{} is stopping", before.id));
         }
         ControlFlow::Break(Ok(()))
-    };
-    wait::until(client, out, &Topic::Agents, limit, check).await
+    })
+    .await
 }
 
+/// Waits until a new instance has replaced `before`, and has passed its trial if it needs one.
 async fn wait_for_restart(
     client: &Client,
     out: &Out,
@@ -106,14 +114,16 @@ async fn wait_for_restart(
     let timeouts = Duration::from_millis(before.stop_ms + spec.limits.start_ms);
     let limit = limit.unwrap_or(START_MARGIN + timeouts);
 
-    let has_started = |agent: &AgentView| {
-        let is_clean = agent.last_exit.as_ref().is_none_or(|exit| exit.reason.is_clean());
-        is_running(agent) || (agent.phase == Some(AgentPhase::Finished) && is_clean)
-    };
     let agent = wait_for(client, out, &before.id, Some(before), limit, has_started).await?;
 
     if lacks_readiness_check(&spec) {
         check_trial(client, &agent).await?;
     }
     Ok(())
+}
+
+/// Whether the agent runs, or has already finished without an error.
+fn has_started(agent: &AgentView) -> bool {
+    let is_clean = agent.last_exit.as_ref().is_none_or(|exit| exit.reason.is_clean());
+    is_running(agent) || (agent.phase == Some(AgentPhase::Finished) && is_clean)
 }

@@ -1,4 +1,7 @@
 //! Implements `covey logs`.
+//!
+//! The node collects the lines of one agent from every computer that ran it. This module merges the
+//! logs of the replicas of a service, and marks which computer or replica wrote each line.
 
 use std::collections::BTreeSet;
 
@@ -38,15 +41,18 @@ struct MergedLog<'a> {
 
 /// Prints or follows the log of an agent, or the logs of all replicas of a service.
 pub(super) async fn run(client: &Client, out: &Out, mut args: LogsArgs) -> CliResult<()> {
+    // A stack has a single log, in which the lines of a service are marked with its name.
     if let Some(service) = args.service.take() {
         args.search = Some(format!("[{service}] "));
     }
+
     let agents = instance_names(client, &args.name).await?;
     let names = node::names_for(client, out).await?;
     if args.follow {
         try_join_all(agents.iter().map(|agent| follow(client, out, agent, &args, &names))).await?;
         return Ok(());
     }
+
     let log = newest_lines(client, &agents, &args).await?;
     for node in &log.silent {
         out.note(&format!("no answer from {}: lines may be missing", names.of(*node)));
@@ -55,6 +61,7 @@ pub(super) async fn run(client: &Client, out: &Out, mut args: LogsArgs) -> CliRe
     Ok(())
 }
 
+/// Fetches the logs of `agents`, and keeps the newest `args.lines` lines of all of them together.
 async fn newest_lines<'a>(
     client: &Client,
     agents: &'a [Name],
@@ -72,14 +79,18 @@ async fn newest_lines<'a>(
         log.lines.extend(page.lines.into_iter().map(|line| AgentLine { agent, line }));
         log.silent.extend(page.silent);
     }
+
     if agents.len() > 1 {
         log.lines.sort_by_key(|line| line.line.at);
         let limit = usize::try_from(args.lines).unwrap_or(usize::MAX);
-        log.lines.drain(..log.lines.len().saturating_sub(limit));
+        let excess = log.lines.len().saturating_sub(limit);
+        log.lines.drain(..excess);
     }
+
     Ok(log)
 }
 
+/// Prints the lines of one agent as they arrive, until standard output is closed.
 async fn follow(
     client: &Client,
     out: &Out,
@@ -90,20 +101,30 @@ async fn follow(
     let filter = LogFilter { search: args.search.clone(), before: None };
     let mut source = None;
     let mut limit = usize::try_from(args.lines).unwrap_or(usize::MAX);
+
     let mut feed = client.watch(&Topic::Logs { name: agent.clone() }).await?;
     while let Some(rows) = feed.next_rows(out).await? {
-        let lines = rows.into_iter().map(serde_json::from_value::<LogLine>);
-        let lines: Vec<_> = lines.collect::<Result<_, _>>().map_err(CliError::malformed)?;
-        let lines = filter.newest(lines, limit).into_iter();
-        let lines: Vec<_> = lines.map(|line| AgentLine { agent, line }).collect();
+        let received: Vec<_> = rows
+            .into_iter()
+            .map(serde_json::from_value::<LogLine>)
+            .collect::<Result<_, _>>()
+            .map_err(CliError::malformed)?;
+        let lines: Vec<_> = filter
+            .newest(received, limit)
+            .into_iter()
+            .map(|line| AgentLine { agent, line })
+            .collect();
+
         // The limit applies only to the first frame, which holds the earlier lines.
         limit = usize::MAX;
+
         if out.json {
             lines.iter().for_each(|line| out.json_line(line));
         } else if !lines.is_empty() {
             out.line(&format_log(&lines, &args.name, &mut source, names));
         }
     }
+
     Ok(())
 }
 
@@ -118,25 +139,34 @@ fn format_log(
         let lines: Vec<_> = lines.iter().map(|line| line.line.clone()).collect();
         return log_text(&lines, source, names);
     }
-    let lines = lines.iter().map(|line| format!("{}  {}", line.agent, log_line(&line.line)));
-    lines.collect::<Vec<_>>().join("\n")
+
+    lines
+        .iter()
+        .map(|line| format!("{}  {}", line.agent, log_line(&line.line)))
+        .collect::<Vec<_>>()
+        .join("\n")
 }
 
 /// Formats log lines, with a heading wherever the node changes. `source` is the node of the
 /// previous line, and is updated.
 fn log_text(lines: &[LogLine], source: &mut Option<NodeId>, names: &NodeNameTable) -> String {
+    // A log that comes from a single node needs no heading.
     let first_node = lines.first().and_then(|line| line.node);
     if source.is_none() && lines.iter().all(|line| line.node == first_node) {
         *source = first_node;
     }
+
     let mut text = Vec::new();
     for line in lines {
         if line.node != *source {
             *source = line.node;
-            text.extend(line.node.map(|node| format!("--- {} ---", names.of(node))));
+            if let Some(node) = line.node {
+                text.push(format!("--- {} ---", names.of(node)));
+            }
         }
         text.push(log_line(line));
     }
+
     text.join("\n")
 }
 

@@ -1,4 +1,7 @@
 //! Implements the commands that send messages to agents.
+//!
+//! `covey agent call` addresses one agent, `covey agent broadcast` several, and `covey topic` all
+//! subscribers of a topic. A *notice* is a message that expects no response.
 
 use std::time::Duration;
 
@@ -9,7 +12,7 @@ use covey_node::{
     },
     rpc::AsyncHandle,
 };
-use covey_os::entropy::{self, EntropyError};
+use covey_os::entropy;
 use covey_types::{
     Name,
     ids::{SpanId, TraceId},
@@ -25,26 +28,38 @@ use crate::{
     text::{self, NodeNameTable},
 };
 
+/// Calls one agent, and prints the response, the delivery of a notice, or a handle for later.
 pub(super) async fn call(client: &Client, out: &Out, args: CallArgs) -> CliResult<()> {
     let CallArgs { name, method, params, timeout, session, key, notice, later, trace } = args;
-    let traceparent = trace.map(|parent| parent.map_or_else(new_trace, Ok)).transpose()?;
+
+    let traceparent = match trace {
+        Some(Some(parent)) => Some(parent),
+        // `--trace` without a value starts a new trace.
+        Some(None) => Some(new_trace()?),
+        None => None,
+    };
     if let Some(context) = traceparent {
         out.note(&format!("trace: covey trace show {}", context.trace));
     }
+
     let limit = timeout.unwrap_or(CallAgent::MAX_TIMEOUT) + RESPONSE_TIMEOUT;
     let timeout_ms = timeout.map(text::millis);
     let call = CallAgent { name, method, params, timeout_ms, session, key, traceparent };
+
     if notice {
         let name = call.name.clone();
         let result = client.request_within(&NotifyAgent(call), limit).await?;
         let duration = text::span(Duration::from_micros(result.duration_us));
-        let text = || format!("delivered to {name} on node {} in {duration}", result.node.short());
-        out.result(&result, text);
+        out.result(&result, || {
+            format!("delivered to {name} on node {} in {duration}", result.node.short())
+        });
         return Ok(());
     }
+
     if later {
         return client.show(out, &SubmitCall { call }, |handle| handle.handle.to_string()).await;
     }
+
     let response = client.request_within(&call, limit).await?;
     print_response(out, &response);
     Ok(())
@@ -52,12 +67,12 @@ pub(super) async fn call(client: &Client, out: &Out, args: CallArgs) -> CliResul
 
 /// Returns the context of a new trace.
 fn new_trace() -> CliResult<TraceContext> {
-    let to_cli_error = |error: EntropyError| CliError::Failed(error.to_string());
-    let trace = entropy::bytes().map_err(to_cli_error)?;
-    let span = entropy::bytes().map_err(to_cli_error)?;
+    let trace = entropy::bytes().map_err(|error| CliError::Failed(error.to_string()))?;
+    let span = entropy::bytes().map_err(|error| CliError::Failed(error.to_string()))?;
     Ok(TraceContext { trace: TraceId(trace), span: SpanId(span), sampled: true })
 }
 
+/// Prints the response to a call that was made with `--later`.
 pub(super) async fn result(
     client: &Client,
     out: &Out,
@@ -66,9 +81,12 @@ pub(super) async fn result(
 ) -> CliResult<()> {
     let request = GetResult { handle, wait_ms: Some(text::millis(wait)) };
     let state = client.request_within(&request, wait + RESPONSE_TIMEOUT).await?;
+
+    // With `--json`, a pending call is printed too. A failed call becomes the command's error.
     if out.json && state.error.is_none() {
         out.result(&state, String::new);
     }
+
     let response = response_of(&state)?;
     if !out.json {
         print_response(out, response);
@@ -90,11 +108,13 @@ fn print_response(out: &Out, response: &CallAnswer) {
         out.result(response, String::new);
         return;
     }
+
     out.text(&format!("{:#}", response.value));
     let duration = text::span(Duration::from_micros(response.duration_us));
     out.note(&format!("node {} answered in {duration}", response.node.short()));
 }
 
+/// Sends one message to many agents, and prints the outcome for each of them.
 pub(super) async fn broadcast(client: &Client, out: &Out, args: BroadcastArgs) -> CliResult<()> {
     let BroadcastArgs { method, params, to, cap, timeout, notice } = args;
     let limit = timeout.unwrap_or(CallAgent::MAX_TIMEOUT) + RESPONSE_TIMEOUT;
@@ -107,9 +127,11 @@ pub(super) async fn broadcast(client: &Client, out: &Out, args: BroadcastArgs) -
         session: None,
         notice: Some(notice),
     };
+
     let outcomes = client.request_within(&request, limit).await?;
     let names = node::names_for(client, out).await?;
     out.result(&outcomes, || outcome_table(&outcomes, &names));
+
     let failed = outcomes.iter().filter(|outcome| outcome.error.is_some()).count();
     check_all_reached(failed, outcomes.len())
 }
@@ -123,44 +145,31 @@ fn check_all_reached(failed: usize, total: usize) -> CliResult<()> {
 }
 
 fn outcome_table(outcomes: &[TargetOutcome], names: &NodeNameTable) -> String {
-    let row = |outcome: &TargetOutcome| {
-        let (node, duration, text) = match (&outcome.answer, &outcome.error) {
-            (Some(response), _) => {
-                let duration = text::span(Duration::from_micros(response.duration_us));
-                (names.of(response.node), duration, response.value.to_string())
-            }
-            (None, Some(error)) => ("-".to_owned(), "-".to_owned(), error.to_string()),
-            (None, None) => Default::default(),
-        };
-        vec![outcome.name.to_string(), node, duration, text]
-    };
-    let rows: Vec<_> = outcomes.iter().map(row).collect();
+    let rows: Vec<_> = outcomes.iter().map(|outcome| outcome_row(outcome, names)).collect();
     let failed = outcomes.iter().filter(|outcome| outcome.error.is_some()).count();
     let summary = format!("{} of {} answered", outcomes.len() - failed, outcomes.len());
     format!("{}\n{summary}", table(&["AGENT", "NODE", ">TOOK", "ANSWER"], &rows))
 }
 
+fn outcome_row(outcome: &TargetOutcome, names: &NodeNameTable) -> Vec<String> {
+    let name = outcome.name.to_string();
+
+    match (&outcome.answer, &outcome.error) {
+        (Some(response), _) => {
+            let duration = text::span(Duration::from_micros(response.duration_us));
+            vec![name, names.of(response.node), duration, response.value.to_string()]
+        }
+        (None, Some(error)) => vec![name, "-".to_owned(), "-".to_owned(), error.to_string()],
+        (None, None) => vec![name, String::new(), String::new(), String::new()],
+    }
+}
+
+/// Executes a subcommand of `covey topic`.
 pub(crate) async fn topic(client: &Client, out: &Out, verb: TopicVerb) -> CliResult<()> {
     match verb {
         TopicVerb::Publish { topic, body } => {
             let request = Publish { topic, body, timeout_ms: None, session: None };
-            let report =
-                client.request_within(&request, CallAgent::MAX_TIMEOUT + RESPONSE_TIMEOUT).await?;
-            out.result(&report, || {
-                let failed = report.failed.iter().filter_map(|outcome| {
-                    let error = outcome.error.as_ref()?;
-                    Some(format!("\n{}: {error}", outcome.name))
-                });
-                format!(
-                    "delivered to {} subscribers{}",
-                    report.delivered,
-                    failed.collect::<String>()
-                )
-            });
-            let failed = report.failed.len();
-            let delivered = report.delivered;
-            let delivered = usize::try_from(delivered).unwrap_or(usize::MAX);
-            check_all_reached(failed, delivered.saturating_add(failed))?;
+            publish(client, out, &request).await?;
         }
         TopicVerb::Subscribe { topic, agent } => {
             let request = Subscribe { topic: topic.clone(), agent: Some(agent.clone()) };
@@ -175,16 +184,41 @@ pub(crate) async fn topic(client: &Client, out: &Out, verb: TopicVerb) -> CliRes
     Ok(())
 }
 
+/// Publishes a message, and fails if any subscriber did not get it.
+async fn publish(client: &Client, out: &Out, request: &Publish) -> CliResult<()> {
+    let report = client.request_within(request, CallAgent::MAX_TIMEOUT + RESPONSE_TIMEOUT).await?;
+
+    out.result(&report, || {
+        let mut lines = vec![format!("delivered to {} subscribers", report.delivered)];
+        for outcome in &report.failed {
+            if let Some(error) = &outcome.error {
+                lines.push(format!("{}: {error}", outcome.name));
+            }
+        }
+        lines.join("\n")
+    });
+
+    let failed = report.failed.len();
+    let delivered = usize::try_from(report.delivered).unwrap_or(usize::MAX);
+    check_all_reached(failed, delivered.saturating_add(failed))
+}
+
+/// Lists the subscribers of a topic, which are the members of the group `topic/NAME`.
 async fn subscribers(client: &Client, out: &Out, topic: &Name) -> CliResult<()> {
-    let group = format!("topic/{topic}").parse().ok();
-    let group = group.ok_or_else(|| CliError::Failed(format!("{topic} is not a topic")))?;
+    let Ok(group) = format!("topic/{topic}").parse() else {
+        return Err(CliError::Failed(format!("{topic} is not a topic")));
+    };
+
     let members = client.request(&ListMembers { group }).await?;
     let names = node::names_for(client, out).await?;
+
     out.result(&members, || {
-        let row = |agent: &Name, node| vec![agent.to_string(), names.of(node)];
-        let agents =
-            members.iter().filter_map(|member| Some((member.agent.as_ref()?, member.node)));
-        let rows: Vec<_> = agents.map(|(agent, node)| row(agent, node)).collect();
+        let mut rows = Vec::new();
+        for member in &members {
+            if let Some(agent) = &member.agent {
+                rows.push(vec![agent.to_string(), names.of(member.node)]);
+            }
+        }
         table(&["AGENT", "NODE"], &rows)
     });
     Ok(())

@@ -19,10 +19,11 @@ pub(super) async fn run(client: &Client, out: &Out, name: Option<&Name>) -> CliR
         // The browser gets the login address of the panel, which is not printed.
         None => (client.panel_url().await?, client.login_url().await?),
     };
-    // A launcher of the desktop sends the output to the journal, which must not get the token.
+
+    // A desktop launcher sends the output to the system journal, which must not get the token.
     let shown_url = match url.split_once("/#") {
         Some((address, _token)) if !io::stdout().is_terminal() => address,
-        Some(_) | None => url.as_str(),
+        _ => url.as_str(),
     };
     out.result(&serde_json::json!({ "url": shown_url }), || shown_url.to_owned());
 
@@ -31,11 +32,13 @@ pub(super) async fn run(client: &Client, out: &Out, name: Option<&Name>) -> CliR
     } else {
         "run `covey open` in a terminal for an address that signs you in"
     };
+
     // The browser would run as root, on an address that the user of the node has chosen.
     if std::env::var_os("SUDO_USER").is_some() {
         out.note(&format!("no browser is opened under `sudo`; {advice}"));
     } else if let Err(error) = desktop::open(&browser_url) {
         out.note(&format!("no browser was opened: {error}; {advice}"));
     }
+
     Ok(())
 }

@@ -1,4 +1,7 @@
-//! Services of a stack: their table, and the option `--service`.
+//! Services of a stack: their table in `covey show`, and the option `--service` of `covey start`,
+//! `stop` and `restart`.
+//!
+//! A *stack* is an agent that consists of containers, its *services*, as in a compose file.
 
 use covey_node::{control::ActOnService, observe::inspect::ServiceView};
 use covey_types::{
@@ -10,6 +13,7 @@ use crate::{
     CliResult,
     client::{self, Client},
     out::{Out, table},
+    text,
 };
 
 /// Starts, stops or restarts one service in each of the `stacks`.
@@ -33,21 +37,23 @@ pub(super) async fn act(
             ),
         });
     }
+
     Ok(())
 }
 
 /// Returns the state of each service, one per row.
 pub(super) fn service_table(services: &[ServiceView]) -> String {
-    let row = |ServiceView { name, status }: &ServiceView| {
-        vec![
+    let mut rows = Vec::new();
+    for ServiceView { name, status } in services {
+        rows.push(vec![
             name.clone(),
             phase_label(status.phase).to_owned(),
             status.restarts.to_string(),
-            status.memory_kib.map_or_else(|| "-".to_owned(), |kib| format!("{} MiB", kib >> 10)),
-            status.fault.clone().unwrap_or_else(|| "-".to_owned()),
-        ]
-    };
-    let rows: Vec<_> = services.iter().map(row).collect();
+            text::or_dash(status.memory_kib.map(|kib| format!("{} MiB", kib / 1024))),
+            text::or_dash(status.fault.as_ref()),
+        ]);
+    }
+
     table(&["SERVICE", "STATE", ">RESTARTS", ">MEMORY", "FAULT"], &rows)
 }
 

@@ -1,4 +1,7 @@
 //! Implements `covey show`.
+//!
+//! The output is put together from several requests: state, lease, services, mounts and data. If
+//! the services or mounts cannot be fetched, the command prints a note and shows the rest.
 
 use std::time::Duration;
 
@@ -38,65 +41,94 @@ struct AgentDetails<'a> {
 /// Prints an agent, or a service with all its replicas, and returns them.
 pub(super) async fn run(client: &Client, out: &Out, name: &Name) -> CliResult<Vec<AgentView>> {
     let agents = instances(client, name).await?;
-    let missing = || CliError::Failed(format!("there is no agent {name}; `covey ls` lists all"));
-    let first = agents.first().ok_or_else(missing)?;
+    let Some(first) = agents.first() else {
+        return Err(CliError::Failed(format!("there is no agent {name}; `covey ls` lists all")));
+    };
+
     let mut details = Vec::new();
     for agent in &agents {
         let lease = client.request(&GetAgentLease { name: agent.id.clone() }).await?;
-        let mut services = Vec::new();
-        let has_services =
-            matches!(&agent.runtime, Runtime::Project(project) if !project.standalone);
-        if has_services && agent.node.is_some() {
-            match client.request(&GetAgentServices { name: agent.id.clone() }).await {
-                Ok(reply) => services = reply,
-                Err(error) => out.note(&format!("the state of the services is unknown: {error}")),
-            }
-        }
+        let services = services_of(client, out, agent).await;
         let mounts = mounts_of(client, out, agent).await;
         details.push(AgentDetails { agent, lease, services, mounts });
     }
+
     let reply = match details.as_slice() {
         [only] if only.agent.id == *name => to_json(only),
         replicas => json!({ "replicas": to_json(&replicas) }),
     };
     let names = node::names_for(client, out).await?;
     let addresses = addresses_at(client, name, first)?;
+
     out.result(&reply, || {
-        let mut parts = vec![agent_table(&agents, &names, clock::wall())];
-        parts.push(specification_text(&first.runtime, &addresses));
-        let projects = details.iter().filter(|details| !details.services.is_empty());
-        parts.extend(projects.map(|details| service_table(&details.services)));
+        let mut parts = vec![
+            agent_table(&agents, &names, clock::wall()),
+            specification_text(&first.runtime, &addresses),
+        ];
+
+        for replica in &details {
+            if !replica.services.is_empty() {
+                parts.push(service_table(&replica.services));
+            }
+        }
         parts.extend(super::networks::network_table(&first.runtime));
         parts.extend(agents.iter().filter_map(traffic::line));
         parts.extend(traffic::total_line(&agents));
-        let leases = details.iter().filter_map(|details| details.lease.as_ref());
-        parts.extend(leases.map(|lease| lease_line(lease, &names)));
-        let mounts = details.first().and_then(|details| details.mounts.as_deref());
-        parts.extend(mounts.and_then(data::mounts::protection_text));
+
+        for replica in &details {
+            if let Some(lease) = &replica.lease {
+                parts.push(lease_line(lease, &names));
+            }
+        }
+        if let Some(replica) = details.first()
+            && let Some(mounts) = &replica.mounts
+        {
+            parts.extend(data::mounts::protection_text(mounts));
+        }
+
         parts.join("\n\n")
     });
+
     for agent in &agents {
         data::describe(client, out, &agent.id).await?;
     }
     unprotected::print(client, out, Some(name)).await?;
+
     Ok(agents)
 }
 
+/// Fetches the services of a stack that has a node. Returns an empty list for any other agent.
+async fn services_of(client: &Client, out: &Out, agent: &AgentView) -> Vec<ServiceView> {
+    let is_stack = matches!(&agent.runtime, Runtime::Project(project) if !project.standalone);
+    if !is_stack || agent.node.is_none() {
+        return Vec::new();
+    }
+
+    match client.request(&GetAgentServices { name: agent.id.clone() }).await {
+        Ok(services) => services,
+        Err(error) => {
+            out.note(&format!("the state of the services is unknown: {error}"));
+            Vec::new()
+        }
+    }
+}
+
+/// Fetches the mounts of an agent with containers.
 async fn mounts_of(client: &Client, out: &Out, agent: &AgentView) -> Option<Vec<MountView>> {
     let Runtime::Project(_) = agent.runtime else { return None };
 
-    let result = client.request(&ListMounts { name: agent.id.clone() }).await;
-    if let Err(error) = &result {
-        out.note(&format!("the protection of the mounts is unknown: {error}"));
+    match client.request(&ListMounts { name: agent.id.clone() }).await {
+        Ok(mounts) => Some(mounts),
+        Err(error) => {
+            out.note(&format!("the protection of the mounts is unknown: {error}"));
+            None
+        }
     }
-    result.ok()
 }
 
 /// Lists what the agent runs and its addresses, one per line. The values of variables may be
 /// passwords, so only `--json` shows them.
 fn specification_text(runtime: &Runtime, addresses: &[String]) -> String {
-    let shell_join =
-        |words: &[String]| shlex::try_join(words.iter().map(String::as_str)).unwrap_or_default();
     let mut fields = match runtime {
         Runtime::Builtin { agent } => {
             vec![("builtin", to_json(agent).as_str().unwrap_or_default().to_owned())]
@@ -113,38 +145,44 @@ fn specification_text(runtime: &Runtime, addresses: &[String]) -> String {
                 ("volumes", shell_join(&service.volumes)),
                 ("variables", service.env.keys().cloned().collect::<Vec<_>>().join(" ")),
             ],
-            None => {
-                let services = project.services.iter();
-                services
-                    .map(|(name, service)| ("service", format!("{name}: {}", service.image)))
-                    .collect()
-            }
+            None => project
+                .services
+                .iter()
+                .map(|(name, service)| ("service", format!("{name}: {}", service.image)))
+                .collect(),
         },
         Runtime::Endpoint { port, url } => {
             vec![("server", url.clone().unwrap_or_else(|| format!("localhost:{port}")))]
         }
     };
+
     if let Some(confinement) = runtime.confinement() {
         fields.push(("confined", "yes".to_owned()));
         fields.push(("may read", shell_join(&confinement.read)));
         fields.push(("may write", shell_join(&confinement.write)));
     }
     fields.push(("addresses", addresses.join(" ")));
+
     fields.retain(|(_, value)| !value.is_empty());
     let lines: Vec<_> = fields.iter().map(|(name, value)| format!("{name:<10} {value}")).collect();
     lines.join("\n")
 }
 
+/// Joins words with the quoting that a shell needs.
+fn shell_join(words: &[String]) -> String {
+    shlex::try_join(words.iter().map(String::as_str)).unwrap_or_default()
+}
+
 fn lease_line(lease: &AgentLeaseView, names: &NodeNameTable) -> String {
-    let span = |ms: u64| text::span(Duration::from_millis(ms));
-    let AgentLeaseView { node, token, lease_ms, remaining_ms } = lease;
-    let until = remaining_ms.map_or_else(String::new, |ms| {
-        let end = Wall(clock::wall().0.saturating_add(ms));
-        format!(", ends at {} unless renewed", text::format_time(end))
-    });
-    format!(
-        "Lease: held by {}, token {token}, duration {}{until}.",
-        names.of(*node),
-        span(*lease_ms)
-    )
+    let holder = names.of(lease.node);
+    let duration = text::span(Duration::from_millis(lease.lease_ms));
+    let until = match lease.remaining_ms {
+        Some(remaining_ms) => {
+            let end = Wall(clock::wall().0.saturating_add(remaining_ms));
+            format!(", ends at {} unless renewed", text::format_time(end))
+        }
+        None => String::new(),
+    };
+
+    format!("Lease: held by {holder}, token {}, duration {duration}{until}.", lease.token)
 }

@@ -1,4 +1,7 @@
-//! Kind and traffic of an agent, as text.
+//! Kind and traffic of an agent, as text for `covey ls` and `covey show`.
+//!
+//! Traffic is counted by the gateways of the nodes. The figures are *partial* if clients can also
+//! reach the agent's ports directly.
 
 use covey_node::control::to_json;
 use covey_node_logic::node::{AgentTraffic, AgentView};
@@ -12,9 +15,12 @@ pub(super) fn kind(agent: &AgentView) -> String {
     to_json(&agent.kind).as_str().unwrap_or_default().to_owned()
 }
 
-/// Returns the measured figures with their units, the most specific first; none if they are partial.
+/// Returns the figures with their units, the most specific first; none if they are partial.
 pub(super) fn figures(agent: &AgentView) -> Vec<String> {
-    format_figures(agent.traffic.filter(|traffic| !traffic.is_partial).unwrap_or_default())
+    match agent.traffic {
+        Some(traffic) if !traffic.is_partial => format_figures(traffic),
+        _ => Vec::new(),
+    }
 }
 
 fn format_figures(traffic: AgentTraffic) -> Vec<String> {
@@ -25,12 +31,14 @@ fn format_figures(traffic: AgentTraffic) -> Vec<String> {
         (traffic.errors_per_min, "error", "/min"),
         (traffic.connections, "connection", ""),
     ];
-    let format = |(count, noun, period): (Option<u32>, &str, &str)| {
-        let count = count?;
+
+    let mut texts = Vec::new();
+    for (count, noun, period) in figures {
+        let Some(count) = count else { continue };
         let ending = if count == 1 { "" } else { "s" };
-        Some(format!("{count} {noun}{ending}{period}"))
-    };
-    figures.into_iter().filter_map(format).collect()
+        texts.push(format!("{count} {noun}{ending}{period}"));
+    }
+    texts
 }
 
 /// Returns a sentence with all figures; `None` for an agent that is not a service.
@@ -42,13 +50,16 @@ pub(super) fn line(agent: &AgentView) -> Option<String> {
 
 /// Returns a sentence with the sums over the replicas of a service; `None` for a single agent.
 pub(super) fn total_line(replicas: &[AgentView]) -> Option<String> {
-    let service = replicas.first()?.replica_of.as_ref().filter(|_| replicas.len() > 1)?;
+    if replicas.len() < 2 {
+        return None;
+    }
+
+    let service = replicas.first()?.replica_of.as_ref()?;
     let total = replicas.iter().filter_map(|replica| replica.traffic).reduce(add)?;
     Some(format!("Traffic of {service} in total: {}.", format_figures(total).join(", ")))
 }
 
 fn add(first: AgentTraffic, second: AgentTraffic) -> AgentTraffic {
-    let sum = |a: Option<u32>, b: Option<u32>| a.into_iter().chain(b).reduce(u32::saturating_add);
     AgentTraffic {
         requests_per_min: sum(first.requests_per_min, second.requests_per_min),
         errors_per_min: sum(first.errors_per_min, second.errors_per_min),
@@ -57,6 +68,14 @@ fn add(first: AgentTraffic, second: AgentTraffic) -> AgentTraffic {
         // Replicas have the same tools.
         tools: first.tools.max(second.tools),
         is_partial: first.is_partial || second.is_partial,
+    }
+}
+
+/// Adds two figures; `None` only if neither was measured.
+fn sum(first: Option<u32>, second: Option<u32>) -> Option<u32> {
+    match (first, second) {
+        (Some(first), Some(second)) => Some(first.saturating_add(second)),
+        _ => first.or(second),
     }
 }
 

@@ -1,4 +1,8 @@
-//! Implements `covey agent set`, `history`, `rollback`, `pull` and `undo`, and the wait for an update.
+//! Implements `covey agent set`, `history`, `rollback`, `pull` and `undo`.
+//!
+//! Each change creates a new version of the agent's specification. Every instance of that version
+//! goes through a *trial*: it must start and survive its first seconds, or else the previous
+//! version returns. The commands here, and `covey start --replace`, wait for that verdict.
 
 use std::time::{Duration, Instant};
 
@@ -20,12 +24,14 @@ use crate::{
     client::{Client, MAX_TIMEOUT, RESPONSE_TIMEOUT},
     node,
     out::Out,
-    text, unprotected,
+    text::{self, NodeNameTable},
+    unprotected,
 };
 
 /// Interval at which the state of an update is read; small against the trial of an instance.
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
+/// Requests an update, and reports its changes and its outcome.
 pub(super) async fn run(client: &Client, out: &Out, verb: UpdateVerb) -> CliResult<()> {
     let is_rollback = matches!(verb, UpdateVerb::Rollback { .. } | UpdateVerb::Undo { .. });
     let end_state = if is_rollback { "back at the earlier version" } else { "updated" };
@@ -35,6 +41,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: UpdateVerb) -> CliResu
         UpdateVerb::Set(args) => {
             let name = args.target.name.clone();
             away::confirm(client, out, &name).await?;
+
             let spec = client.request(&GetAgentSpec { name }).await?;
             let spec = fields::changed(spec, &args).map_err(CliError::Failed)?;
             (args.target, client.request(&UpdateAgent { spec }).await?)
@@ -42,12 +49,14 @@ pub(super) async fn run(client: &Client, out: &Out, verb: UpdateVerb) -> CliResu
         UpdateVerb::Rollback { target, number, with_data } => {
             away::confirm(client, out, &target.name).await?;
             unprotected::print(client, out, Some(&target.name)).await?;
+
             let request = RollBackAgent {
                 name: target.name.clone(),
                 version: number,
                 with_data: Some(with_data),
             };
             let changes = client.request_within(&request, MAX_TIMEOUT).await?;
+
             if with_data {
                 let name = &target.name;
                 out.note(&format!(
@@ -61,12 +70,17 @@ pub(super) async fn run(client: &Client, out: &Out, verb: UpdateVerb) -> CliResu
         UpdateVerb::Undo { target, yes } => {
             let name = target.name.clone();
             away::confirm(client, out, &name).await?;
+
             let undo = images::plan_undo(client, out, &name).await?;
             if !yes && !out.confirm("Undo this update?") {
                 return Err(CliError::Failed("nothing was changed; --yes confirms".to_owned()));
             }
-            let (version, with_data) = (Some(undo.version), Some(undo.with_data));
-            let request = RollBackAgent { name, version, with_data };
+
+            let request = RollBackAgent {
+                name,
+                version: Some(undo.version),
+                with_data: Some(undo.with_data),
+            };
             (target, client.request_within(&request, MAX_TIMEOUT).await?)
         }
         UpdateVerb::Pull { target, services } => {
@@ -76,6 +90,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: UpdateVerb) -> CliResu
             (target, client.request_within(&request, limit).await?)
         }
     };
+
     report(client, out, &target, &changes, end_state).await
 }
 
@@ -89,6 +104,7 @@ async fn report(
 ) -> CliResult<()> {
     let UpdateTarget { name, wait } = target;
     changes.iter().for_each(|change| out.note(&change.to_string()));
+
     let should_run = instances(client, name).await?.iter().any(|agent| agent.should_run);
     let outcome = if changes.is_empty() {
         format!("{name} is unchanged")
@@ -100,6 +116,7 @@ async fn report(
         wait_for_end(client, out, name, *wait).await?;
         format!("{name} is {end_state}")
     };
+
     out.result(&changes, || outcome);
     Ok(())
 }
@@ -110,7 +127,12 @@ pub(super) async fn version_to_replace(
     args: &StartArgs,
     name: &Name,
 ) -> Option<u32> {
-    if args.replace { Some(latest(client, name).await.ok()?.number) } else { None }
+    if !args.replace {
+        return None;
+    }
+
+    let version = latest(client, name).await.ok()?;
+    Some(version.number)
 }
 
 /// Prints the changes since `old_version`, and waits for the end of the update.
@@ -122,18 +144,21 @@ pub(super) async fn follow(
     limit: Option<Duration>,
 ) -> CliResult<()> {
     let Some(old_version) = old_version else { return Ok(()) };
+
     let version = latest(client, name).await?;
     if version.number == old_version {
         out.note(&format!("the specification of {name} is unchanged"));
     } else {
         version.changes.iter().for_each(|change| out.note(&change.to_string()));
     }
+
     wait_for_end(client, out, name, limit).await
 }
 
 /// Returns `true` if an instance from before a start cannot be the result of that start.
 pub(super) fn needs_new_instance(agent: &AgentView, pin: Option<NodeId>) -> bool {
-    !is_running(agent) || pin.is_some_and(|pin| agent.pin != Some(pin) && agent.node != Some(pin))
+    let has_to_move = pin.is_some() && agent.pin != pin && agent.node != pin;
+    !is_running(agent) || has_to_move
 }
 
 /// Returns the latest version of an agent.
@@ -151,6 +176,7 @@ async fn wait_for_end(
 ) -> CliResult<()> {
     let start = Instant::now();
     let mut last_progress = String::new();
+
     loop {
         let pending = match latest(client, name).await?.state {
             SpecVersionState::Updating { pending } => pending,
@@ -163,6 +189,8 @@ async fn wait_for_end(
                 return Ok(());
             }
         };
+
+        // The first instance that has not passed its trial stands for the whole update.
         let agents = instances(client, name).await?;
         let next = agents.iter().find(|agent| pending.contains(&agent.id));
         let progress = match next {
@@ -175,9 +203,11 @@ async fn wait_for_end(
             Some(agent) => format!("the new version of {} is on trial", agent.id),
             None => format!("the new version of {name} is on trial"),
         };
+
         if limit.is_some_and(|limit| start.elapsed() >= limit) {
             return Err(CliError::TimedOut(format!("timed out: {progress}")));
         }
+
         if progress != last_progress {
             out.note(&format!("waiting: {progress} ..."));
             last_progress = progress;
@@ -189,19 +219,29 @@ async fn wait_for_end(
 async fn history(client: &Client, out: &Out, name: Name) -> CliResult<()> {
     let versions = client.request(&GetAgentHistory { name }).await?;
     let names = node::names_for(client, out).await?;
-    let describe = |version: &SpecVersionView| {
-        let state = match &version.state {
-            SpecVersionState::Current => ", in effect".to_owned(),
-            SpecVersionState::Updating { .. } => ", on trial".to_owned(),
-            SpecVersionState::Failed { reason, .. } => format!(", failed: {reason}"),
-            SpecVersionState::Abandoned => ", abandoned".to_owned(),
-            SpecVersionState::Earlier => String::new(),
-        };
-        let (author, age) = (names.of(version.author), text::ago(clock::wall(), version.at));
-        let head = format!("version {}, by {author}, {age} ago{state}", version.number);
-        let changes = version.changes.iter().map(|change| format!("  {change}"));
-        std::iter::once(head).chain(changes).collect::<Vec<_>>().join("\n")
-    };
-    out.result(&versions, || versions.iter().map(describe).collect::<Vec<_>>().join("\n"));
+
+    out.result(&versions, || {
+        let texts: Vec<_> = versions.iter().map(|version| version_text(version, &names)).collect();
+        texts.join("\n")
+    });
     Ok(())
+}
+
+/// Formats a version as a heading, with its changes indented below.
+fn version_text(version: &SpecVersionView, names: &NodeNameTable) -> String {
+    let state = match &version.state {
+        SpecVersionState::Current => ", in effect".to_owned(),
+        SpecVersionState::Updating { .. } => ", on trial".to_owned(),
+        SpecVersionState::Failed { reason, .. } => format!(", failed: {reason}"),
+        SpecVersionState::Abandoned => ", abandoned".to_owned(),
+        SpecVersionState::Earlier => String::new(),
+    };
+    let author = names.of(version.author);
+    let age = text::ago(clock::wall(), version.at);
+
+    let mut lines = vec![format!("version {}, by {author}, {age} ago{state}", version.number)];
+    for change in &version.changes {
+        lines.push(format!("  {change}"));
+    }
+    lines.join("\n")
 }

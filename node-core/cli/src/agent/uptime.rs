@@ -1,4 +1,7 @@
 //! Implements `covey uptime`.
+//!
+//! Without a name, the command prints one row per agent. With a name, it prints the agent's totals,
+//! its outages, and a *strip*: a timeline with one character for each part (*cell*) of the range.
 
 use std::time::Duration;
 
@@ -38,35 +41,35 @@ pub(super) async fn run(
 }
 
 fn overview(agents: &[AgentAvailability], now: Wall) -> String {
-    let describe = |outage: &Outage| {
-        if outage.is_ongoing {
-            return format!("now: {}", outage.cause);
-        }
-        format!("{} ago: {}", text::ago(now, outage.to), outage.cause)
-    };
-    let row = |agent: &AgentAvailability| {
-        vec![
+    let mut rows = Vec::new();
+    for agent in agents {
+        let last_outage = match agent.outages.first() {
+            Some(outage) if outage.is_ongoing => format!("now: {}", outage.cause),
+            Some(outage) => format!("{} ago: {}", text::ago(now, outage.to), outage.cause),
+            None => "-".to_owned(),
+        };
+
+        rows.push(vec![
             agent.name.to_string(),
             percent(agent.day),
             percent(agent.week),
             percent(agent.month),
             duration(agent.strip.iter().map(|cell| cell.unknown_ms).sum()),
             agent.outage_count.to_string(),
-            agent.outages.first().map_or_else(|| "-".to_owned(), describe),
-        ]
-    };
+            last_outage,
+        ]);
+    }
 
-    let rows: Vec<_> = agents.iter().map(row).collect();
     table(&["NAME", ">24 H", ">7 D", ">30 D", ">UNKNOWN", ">OUTAGES", "LAST OUTAGE"], &rows)
 }
 
+/// Formats the report about one agent. `range` is the length of the strip, such as `30d`.
 fn details(agent: &AgentAvailability, range: &str) -> String {
-    let row = |(label, totals): (&str, AvailabilityTotals)| {
-        let times = [totals.up_ms, totals.down_ms, totals.stopped_ms, totals.unknown_ms];
-        [label.to_owned(), percent(totals)].into_iter().chain(times.map(duration)).collect()
-    };
-    let rows: [Vec<String>; 3] =
-        [("24 hours", agent.day), ("7 days", agent.week), ("30 days", agent.month)].map(row);
+    let rows = [
+        totals_row("24 hours", agent.day),
+        totals_row("7 days", agent.week),
+        totals_row("30 days", agent.month),
+    ];
     let totals = table(&["LAST", ">UPTIME", ">UP", ">DOWN", ">STOPPED", ">UNKNOWN"], &rows);
     let strip: String = agent.strip.iter().copied().map(symbol).collect();
 
@@ -77,15 +80,29 @@ fn details(agent: &AgentAvailability, range: &str) -> String {
     } else if agent.outages.len() < agent.outage_count as usize {
         parts.push(format!("These are the latest of {} outages.", agent.outage_count));
     }
+
     parts.join("\n\n")
 }
 
+fn totals_row(label: &str, totals: AvailabilityTotals) -> Vec<String> {
+    vec![
+        label.to_owned(),
+        percent(totals),
+        duration(totals.up_ms),
+        duration(totals.down_ms),
+        duration(totals.stopped_ms),
+        duration(totals.unknown_ms),
+    ]
+}
+
+/// Describes an outage: its time, its cause, what was done about it, and the effect on the data.
 fn outage_text(outage: &Outage) -> String {
     let length = match outage.to.0.saturating_sub(outage.from.0) {
         0 => "an unknown time".to_owned(),
         ms if outage.is_partial => format!("at least {}", duration(ms)),
         ms => duration(ms),
     };
+
     let data = match outage.data {
         None => String::new(),
         Some(OutageData::Complete) => " It continued with its latest files.".to_owned(),
@@ -106,13 +123,17 @@ fn outage_text(outage: &Outage) -> String {
     format!("{}, down for {length}: {cause}\n  {action}.{data}", format_time(outage.from))
 }
 
-/// Returns the symbol of any outage in a cell, and otherwise that of its longest state.
+/// Returns the symbol of a cell: `!` for an outage however short, or else the longest state.
 fn symbol(cell: AvailabilityTotals) -> char {
     if cell.down_ms > 0 {
         return '!';
     }
+
     let states = [(cell.up_ms, '#'), (cell.stopped_ms, '-'), (cell.unknown_ms, '?')];
-    states.into_iter().filter(|(ms, _)| *ms > 0).max().map_or('.', |(_, symbol)| symbol)
+    match states.into_iter().max() {
+        Some((longest_ms, symbol)) if longest_ms > 0 => symbol,
+        _ => '.',
+    }
 }
 
 fn percent(totals: AvailabilityTotals) -> String {
@@ -125,15 +146,19 @@ fn percent(totals: AvailabilityTotals) -> String {
 
 /// Formats a duration in its two largest units.
 fn duration(ms: u64) -> String {
+    if ms == 0 {
+        return "-".to_owned();
+    }
+
     let seconds = ms / 1_000;
     let (large, small) = match seconds {
-        _ if ms == 0 => return "-".to_owned(),
         0 => return format!("{ms}ms"),
         1..60 => return format!("{seconds}s"),
         60..3_600 => (format!("{}m", seconds / 60), format!("{}s", seconds % 60)),
         3_600..86_400 => (format!("{}h", seconds / 3_600), format!("{}m", seconds / 60 % 60)),
         _ => (format!("{}d", seconds / 86_400), format!("{}h", seconds / 3_600 % 24)),
     };
+
     if small.starts_with('0') { large } else { format!("{large} {small}") }
 }
 

@@ -284,7 +284,8 @@ impl StartArgs {
             || self.spec.is_some()
             || self.builtin.is_some()
             || self.url.is_some();
-        self.name.as_ref().filter(|_| !is_new)
+
+        if is_new { None } else { self.name.as_ref() }
     }
 }
 

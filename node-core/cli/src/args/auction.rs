@@ -207,8 +207,7 @@ impl LedgerFormat {
 
 /// Parses a whole number of credits.
 pub(crate) fn credits(text: &str) -> Result<Credits, String> {
-    let amount =
-        text.parse().map_err(|_no_number: std::num::ParseIntError| "expected whole credits")?;
+    let Ok(amount) = text.parse() else { return Err("expected whole credits".to_owned()) };
     Credits::new(amount).map_err(|error| error.to_string())
 }
 
@@ -225,18 +224,28 @@ impl std::str::FromStr for AccountArg {
     type Err = AccountError;
 
     fn from_str(text: &str) -> Result<Self, AccountError> {
-        text.parse().map(Self::Full).or_else(|error| match text.strip_prefix("owner/") {
+        let error = match text.parse::<Account>() {
+            Ok(account) => return Ok(Self::Full(account)),
+            Err(error) => error,
+        };
+
+        // The name or id prefix of a node is resolved later, against the list of members.
+        match text.strip_prefix("owner/") {
             Some(node) if !node.is_empty() => Ok(Self::OwnerOf(node.to_owned())),
-            Some(_) | None => Err(error),
-        })
+            _ => Err(error),
+        }
     }
 }
 
 /// Parses an option of an auction, `name=number`.
 fn option(text: &str) -> Result<(String, u64), String> {
-    let parts = text.split_once('=').and_then(|(name, value)| Some((name, value.parse().ok()?)));
-    let (name, value) = parts.ok_or("expected name=number")?;
-    Ok((name.to_owned(), value))
+    if let Some((name, number)) = text.split_once('=')
+        && let Ok(number) = number.parse()
+    {
+        return Ok((name.to_owned(), number));
+    }
+
+    Err("expected name=number".to_owned())
 }
 
 #[cfg(test)]

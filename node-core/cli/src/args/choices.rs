@@ -12,10 +12,13 @@ pub(crate) fn choice<T>(choices: Choices) -> impl TypedValueParser<Value = T>
 where
     T: DeserializeOwned + Clone + Send + Sync + 'static,
 {
-    let value = |(name, help): &(&'static str, &'static str)| {
-        PossibleValue::new(*name).help((!help.is_empty()).then_some(*help))
-    };
-    PossibleValuesParser::new(choices.iter().map(value))
+    let values = choices.iter().map(|&(name, help)| {
+        let value = PossibleValue::new(name);
+        if help.is_empty() { value } else { value.help(help) }
+    });
+
+    // Serde maps the name to its variant, so the enum needs no trait of clap.
+    PossibleValuesParser::new(values)
         .try_map(|name| serde_json::from_value::<T>(name.replace('-', "_").into()))
 }
 
@@ -25,19 +28,23 @@ pub(crate) const ROLES: Choices = &[
     ("operator", "Starts, stops and moves agents"),
     ("admin", "Admits and revokes members"),
 ];
+
 pub(crate) const MCP_ACCESS: Choices = &[
     ("read", "Lists agents, and reads logs, events and the output of jobs"),
     ("change", "Also starts, stops, moves and calls agents, and runs commands on all computers"),
 ];
+
 pub(crate) const MCP_ADVISERS: Choices = &[
     ("person", "A person, who answers on any computer or paired device"),
     ("models", "The models of several computers, for a second opinion"),
 ];
+
 pub(crate) const PROGRAMS: Choices = &[
     ("own", "Programs that this node's own user started"),
     ("cluster", "Programs that any operator or admin of the cluster started"),
     ("confined", "Own programs; of others only confined ones and containers, without local paths"),
 ];
+
 pub(crate) const BUILTINS: Choices = &[
     ("echo", "Answers `echo` with its parameters"),
     ("counter", "Keeps a counter: `add {by}` and `get`"),
@@ -45,11 +52,13 @@ pub(crate) const BUILTINS: Choices = &[
     ("bidder", "Bids in auctions that solicit bids: `value {lot, credits}`"),
     ("delegate", "Takes part in sessions; decides by the load of its machine"),
 ];
+
 pub(crate) const RESTARTS: Choices = &[
     ("permanent", "Restart after every exit"),
     ("transient", "Restart after every exit that is not clean"),
     ("temporary", "Never restart"),
 ];
+
 pub(crate) const PLACEMENTS: Choices = &[
     ("rendezvous", "By rendezvous hashing over name and node weight, independent of other agents"),
     ("pinned", "Only on the node given with `--on`"),
@@ -58,13 +67,16 @@ pub(crate) const PLACEMENTS: Choices = &[
     ("random", "On a random node"),
     ("auction", "On the node with the lowest ask for a second of work"),
 ];
+
 pub(crate) const PARTITION_CLASSES: Choices = &[
     ("any-partition", "Runs in every partition; one copy remains after healing"),
     ("majority-only", "Runs in the partition with more than half of the members"),
     ("exclusive", "Never runs twice at any moment"),
     ("witnessed", "Starts elsewhere once its node is known to be lost (default)"),
 ];
+
 pub(crate) const TASK_PRIORITIES: Choices = &[("low", ""), ("normal", ""), ("high", "")];
+
 pub(crate) const TASK_PHASES: Choices = &[
     ("queued", ""),
     ("running", ""),
@@ -73,17 +85,20 @@ pub(crate) const TASK_PHASES: Choices = &[
     ("expired", ""),
     ("cancelled", ""),
 ];
+
 pub(crate) const SESSION_PRIORITIES: Choices = &[
     ("low", "Starts while fewer than 80 sessions run"),
     ("normal", "Starts while fewer than 90 sessions run"),
     ("high", "Starts while fewer than 100 sessions run"),
 ];
+
 pub(crate) const RUNTIMES: Choices = &[
     ("builtin", "Built into the node"),
     ("program", "Program on the node"),
     ("endpoint", "Server that runs on the node already"),
     ("project", "One or more containers on the node"),
 ];
+
 pub(crate) const NAME_STATES: Choices = &[
     ("registered", "Held by a node, for itself or for an agent"),
     ("running", "Agent accepts messages"),
@@ -93,21 +108,26 @@ pub(crate) const NAME_STATES: Choices = &[
     ("finished", "Agent finished normally"),
     ("failed", "Agent exhausted its restarts"),
 ];
+
 pub(crate) const BACKENDS: Choices = &[
     ("local", "Names are local to each node"),
     ("replicated", "Names are replicated to every node"),
     ("consensus", "Names have at most one holder; requires consensus"),
 ];
+
 pub(crate) const METRIC_FORMATS: Choices =
     &[("csv", "CSV by RFC 4180"), ("json", "One JSON object")];
+
 pub(crate) const MISSED_RULES: Choices = &[
     ("run", "Start the latest missed run as soon as a computer can"),
     ("skip", "Report missed runs, and wait for the next time"),
 ];
+
 pub(crate) const ALONE_RULES: Choices = &[
     ("run", "Start runs; two computers that have only lost each other may both start one"),
     ("wait", "Wait for the other computer; a run never starts on both"),
 ];
+
 pub(crate) const OVERLAP_RULES: Choices = &[
     ("skip", "Skip the run"),
     ("wait", "Start the run when its predecessor has ended; at most one run waits"),

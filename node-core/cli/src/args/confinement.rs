@@ -22,8 +22,10 @@ pub(crate) struct ConfinementArgs {
 impl ConfinementArgs {
     /// Returns the confinement; `None` without `--confine`.
     pub(crate) fn confinement(&self) -> Option<Confinement> {
-        let (read, write) = (self.allow_read.clone(), self.allow_write.clone());
-        self.confine.then_some(Confinement { read, write })
+        if !self.confine {
+            return None;
+        }
+        Some(Confinement { read: self.allow_read.clone(), write: self.allow_write.clone() })
     }
 }
 
@@ -32,6 +34,7 @@ fn absolute_path(text: &str) -> Result<String, String> {
     if text.starts_with('/') {
         return Ok(text.to_owned());
     }
+
     let path = PathBuf::from(text).canonicalize().map_err(|error| error.to_string())?;
     Ok(path.display().to_string())
 }

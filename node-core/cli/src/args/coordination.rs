@@ -300,9 +300,10 @@ fn parse_word<T: DeserializeOwned>(text: &str) -> Result<T, String> {
 
 /// Parses a lock and its fencing token.
 fn parse_fence(text: &str) -> Result<Fence, String> {
-    let syntax_error = || "expected a lock and its token, like backup:17".to_owned();
-    let (lock, token) = text.rsplit_once(':').ok_or_else(syntax_error)?;
+    const EXPECTED: &str = "expected a lock and its token, like backup:17";
+
+    let (lock, token) = text.rsplit_once(':').ok_or(EXPECTED)?;
     let lock = Name::new(lock).map_err(|error| error.to_string())?;
-    let token = token.parse().map_err(|_| syntax_error())?;
+    let token = token.parse().map_err(|_| EXPECTED)?;
     Ok(Fence { lock: LockKey::lock(lock), token })
 }

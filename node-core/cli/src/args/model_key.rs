@@ -47,8 +47,12 @@ pub(crate) struct KeyBudgetArgs {
 }
 
 impl KeyBudgetArgs {
+    /// Returns the stated budget; `None` if the key is unlimited.
     pub(crate) fn budget(self) -> Option<TokenBudget> {
-        let of = |period| move |tokens| TokenBudget { tokens, period };
-        self.per_day.map(of(BudgetPeriod::Day)).or(self.per_month.map(of(BudgetPeriod::Month)))
+        match (self.per_day, self.per_month) {
+            (Some(tokens), _) => Some(TokenBudget { tokens, period: BudgetPeriod::Day }),
+            (None, Some(tokens)) => Some(TokenBudget { tokens, period: BudgetPeriod::Month }),
+            (None, None) => None,
+        }
     }
 }

@@ -141,7 +141,8 @@ pub(crate) fn parse_key(text: &str) -> Option<IdempotencyKey> {
 }
 
 fn parse_strategy(text: &str) -> Result<StrategyKind, String> {
-    let valid_names =
-        || StrategyKind::ALL.iter().map(|kind| kind.word()).collect::<Vec<_>>().join(", ");
-    StrategyKind::named(text).ok_or_else(|| format!("one of {}", valid_names()))
+    StrategyKind::named(text).ok_or_else(|| {
+        let valid_names: Vec<_> = StrategyKind::ALL.iter().map(|kind| kind.word()).collect();
+        format!("one of {}", valid_names.join(", "))
+    })
 }

@@ -1,4 +1,8 @@
 //! Implements `covey ledger`.
+//!
+//! The ledger keeps the credits of users and agents. A *posting* moves credits between accounts, a
+//! *hold* reserves credits until they are captured or released, and an *allowance* issues credits
+//! at regular intervals.
 
 use covey_cluster_logic::market::ledger::{PostingView, csv};
 use covey_node::control::{
@@ -25,7 +29,7 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: LedgerVerb) -> CliResu
             out.result(&accounts, || tables::accounts(&accounts, &names));
         }
         LedgerVerb::Statement { account, limit } => {
-            return print_statement(client, out, account, limit).await;
+            print_statement(client, out, account, limit).await?
         }
         LedgerVerb::Issue { to, amount } => {
             let to = resolve_account(client, to).await?;
@@ -36,7 +40,7 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: LedgerVerb) -> CliResu
             let to = resolve_account(client, to).await?;
             let request = SetAllowance { to, amount, interval_ms: text::millis(every) };
             let state = if amount.is_zero() { "has ended" } else { "is set" };
-            return client.show(out, &request, |()| format!("the allowance {state}")).await;
+            client.show(out, &request, |()| format!("the allowance {state}")).await?;
         }
         LedgerVerb::Allowances => {
             let allowances = client.request(&ListAllowances { stale: false }).await?;
@@ -68,14 +72,16 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: LedgerVerb) -> CliResu
             let names = node::names_for(client, out).await?;
             out.result(&holds, || tables::holds(&holds, &names));
         }
-        LedgerVerb::Audit => return audit(client, out).await,
+        LedgerVerb::Audit => audit(client, out).await?,
         LedgerVerb::Export { format } => {
-            return export(client, out, LedgerFormat::of(format, out.json)).await;
+            export(client, out, LedgerFormat::of(format, out.json)).await?
         }
     }
+
     Ok(())
 }
 
+/// Prints the newest postings of an account; by default, the account of this node's user.
 async fn print_statement(
     client: &Client,
     out: &Out,
@@ -86,6 +92,7 @@ async fn print_statement(
         Some(account) => resolve_account(client, account).await?,
         None => Account::Owner(client.request(&GetStatus {}).await?.node),
     };
+
     let request = GetStatement { account, limit: Some(limit), stale: false };
     let statement = client.request(&request).await?;
     let names = node::names_for(client, out).await?;
@@ -93,9 +100,11 @@ async fn print_statement(
     Ok(())
 }
 
+/// Prints the result of an audit, and fails if the ledger has faults.
 async fn audit(client: &Client, out: &Out) -> CliResult<()> {
     let audit = client.request(&AuditLedger {}).await?;
     out.result(&audit, || tables::audit(&audit));
+
     match audit.faults.as_slice() {
         [] => Ok(()),
         faults => Err(CliError::Failed(format!("{} faults in the ledger", faults.len()))),
@@ -112,6 +121,7 @@ async fn export(client: &Client, out: &Out, format: LedgerFormat) -> CliResult<(
         let page = client.request(&ExportLedger { after, limit: Some(PAGE_SIZE) }).await?;
         let Some(last) = page.last() else { return Ok(()) };
         after = last.posting;
+
         print_page(out, format, &page, with_header);
         with_header = false;
         if out.closed() {
@@ -125,9 +135,12 @@ fn print_page(out: &Out, format: LedgerFormat, page: &[PostingView], with_header
         LedgerFormat::Ndjson => page.iter().for_each(|posting| out.json_line(posting)),
         LedgerFormat::Csv => {
             let table = csv(page);
-            let skipped_lines = usize::from(!with_header);
+            let skipped_lines = if with_header { 0 } else { 1 };
+
             // `lines` strips the CRLF of each CSV row, and `Out::text` adds only the LF.
-            table.lines().skip(skipped_lines).for_each(|line| out.text(&format!("{line}\r")));
+            for line in table.lines().skip(skipped_lines) {
+                out.text(&format!("{line}\r"));
+            }
         }
     }
 }

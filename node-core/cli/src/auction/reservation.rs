@@ -1,4 +1,7 @@
 //! Implements `covey reserve` and `covey reservation`.
+//!
+//! A user reserves a computer or a model for a span of time. That is free unless another user wants
+//! the same time; an auction, called a *contest*, then decides who gets it.
 
 use std::time::Duration;
 
@@ -37,32 +40,39 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: ReservationVerb) -> Cl
             for &reservation in &numbers {
                 client.request(&ReleaseReservation { reservation }).await?;
             }
-            let line = |number| format!("reservation {number} is released");
-            out.result(&numbers, || numbers.iter().map(line).collect::<Vec<_>>().join("\n"));
+
+            let lines: Vec<_> =
+                numbers.iter().map(|number| format!("reservation {number} is released")).collect();
+            out.result(&numbers, || lines.join("\n"));
         }
     }
     Ok(())
 }
 
+/// Requests a reservation, and prints the time that is contested and the time that was granted.
 pub(crate) async fn reserve(client: &Client, out: &Out, args: ReserveArgs) -> CliResult<()> {
     let ReserveArgs { computer, model, length, start, bid } = args;
     let target = match computer {
         Some(computer) => ReservationTarget::Computer(member(client, &computer).await?),
         None => ReservationTarget::Model(model.unwrap_or_default()),
     };
+
     let names = node::names_for(client, out).await?;
     let me = client.request(&GetStatus {}).await?.node;
     let name = target_name(&target, &names);
 
     let reply = client.request(&Reserve { target, start, length_ms: millis(length), bid }).await?;
 
-    let contests = reply.auctions.iter().filter_map(|view| contest_text(view, me, &names));
-    let own = reply.reservations.iter().map(|view| format!("{name} is yours {}", time_text(view)));
-    let lines: Vec<String> = contests.chain(own).collect();
+    let mut lines: Vec<_> =
+        reply.auctions.iter().filter_map(|view| contest_text(view, me, &names)).collect();
+    for reservation in &reply.reservations {
+        lines.push(format!("{name} is yours {}", time_text(reservation)));
+    }
     out.result(&reply, || lines.join("\n"));
     Ok(())
 }
 
+/// Tells the user of node `me` who leads a contest; `None` unless the auction is a running contest.
 fn contest_text(view: &AuctionView, me: NodeId, names: &NodeNameTable) -> Option<String> {
     let lot = view.reservation.as_ref()?;
     let Some(Account::Owner(leader)) = view.leader else { return None };
@@ -78,27 +88,33 @@ fn contest_text(view: &AuctionView, me: NodeId, names: &NodeNameTable) -> Option
         let leader = names.of(leader);
         format!("{leader} leads with {price}. To raise: covey auction bid {number} {min_bid}")
     };
+
     let span = span_text(lot);
     Some(format!(
         "Someone else wants {target} {span}: an auction decides in {remaining}.\n{standing}"
     ))
 }
 
-/// Returns the number that `text` is, or the user's reservations of the target that it names.
+/// Returns the numbers of the reservations that `text` selects. `text` is either a number, or a
+/// computer or model, which selects all current reservations that the user has of it.
 async fn select(client: &Client, text: &str) -> CliResult<Vec<u64>> {
     if let Ok(number) = text.parse() {
         return Ok(vec![number]);
     }
 
     let me = client.request(&GetStatus {}).await?.node;
+    // A failed lookup is no error, because the text may name a model.
     let computer = member(client, text).await.ok().map(ReservationTarget::Computer);
     let views = client.request(&ListReservations { stale: false }).await?;
-    let numbers: Vec<u64> = views
-        .iter()
-        .filter(|view| view.holder == me && view.phase.is_current())
-        .filter(|it| it.terms.target.is_model(text) || computer.as_ref() == Some(&it.terms.target))
-        .map(|view| view.reservation)
-        .collect();
+
+    let mut numbers = Vec::new();
+    for view in &views {
+        let target = &view.terms.target;
+        let is_selected = target.is_model(text) || computer.as_ref() == Some(target);
+        if is_selected && view.holder == me && view.phase.is_current() {
+            numbers.push(view.reservation);
+        }
+    }
 
     if numbers.is_empty() {
         return Err(CliError::Failed(format!("you hold no reservation of {text}")));
@@ -110,18 +126,27 @@ fn list(reservations: &[ReservationView], names: &NodeNameTable) -> String {
     if reservations.is_empty() {
         return "No reservations yet. Make one with `covey reserve NODE --for 3h`.".to_owned();
     }
-    let row = |view: &ReservationView| {
-        vec![
+
+    let mut rows = Vec::new();
+    for view in reservations {
+        let state = if view.contests.is_empty() { view.phase.as_str() } else { "contested" };
+        let price = match view.price {
+            Some(price) => price.to_string(),
+            None => "free".to_owned(),
+        };
+
+        rows.push(vec![
             view.reservation.to_string(),
             target_name(&view.terms.target, names),
             format_local_time(view.terms.start),
             format_local_time(view.terms.end),
-            if view.contests.is_empty() { view.phase.as_str() } else { "contested" }.to_owned(),
+            state.to_owned(),
             names.of(view.holder),
-            view.price.map_or_else(|| "free".to_owned(), |price| price.to_string()),
-            view.refund.map_or_else(String::new, |refund| refund.to_string()),
-        ]
-    };
+            price,
+            view.refund.map(|refund| refund.to_string()).unwrap_or_default(),
+        ]);
+    }
+
     let titles = ["RESERVATION", "OF", "START", "END", "STATE", "HOLDER", "PRICE", "REFUND"];
-    table(&titles, &reservations.iter().map(row).collect::<Vec<_>>())
+    table(&titles, &rows)
 }

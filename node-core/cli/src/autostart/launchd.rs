@@ -42,6 +42,7 @@ impl Daemon {
         Ok(())
     }
 
+    /// Returns the contents of the daemon's `.plist` file.
     fn property_list(&self) -> String {
         let Service { program, variables, .. } = &self.service;
         let arguments = [program.as_str(), "node", &self.service.profile_option()].map(string);
@@ -49,6 +50,7 @@ impl Daemon {
             .iter()
             .map(|(name, value)| format!("<key>{name}</key>{}", string(value)))
             .collect();
+
         // launchd throttles the CPU and the disk for process types other than `Interactive`.
         format!(
             r#"<?xml version="1.0" encoding="UTF-8"?>
@@ -73,13 +75,16 @@ impl Daemon {
 
 impl Launcher for Daemon {
     fn trigger(&self) -> Option<Trigger> {
-        Path::new(&self.path()).exists().then_some(Trigger::Boot)
+        let is_installed = Path::new(&self.path()).exists();
+        if is_installed { Some(Trigger::Boot) } else { None }
     }
 
     fn install(&self, out: &Out) -> CliResult<()> {
+        // Only root may write to the folder of daemons, so `sudo` copies a temporary file there.
         let write_error = |source| CliError::Io { what: "write the property list", source };
         let mut file = NamedTempFile::new().map_err(write_error)?;
         file.write_all(self.property_list().as_bytes()).map_err(write_error)?;
+
         let source = file.path().display().to_string();
         out.note(&format!("writing {} with sudo", self.path()));
         sudo(&["install", "-o", "root", "-g", "wheel", "-m", "644", &source, &self.path()])
@@ -102,6 +107,7 @@ fn sudo(command: &[&str]) -> CliResult<()> {
     run_tool("sudo", command).map(drop)
 }
 
+/// Returns `text` as an escaped `<string>` element.
 fn string(text: &str) -> String {
     let text = text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;");
     format!("<string>{text}</string>")

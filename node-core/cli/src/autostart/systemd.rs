@@ -4,7 +4,7 @@
 
 use std::{
     env, fs,
-    io::Write as _,
+    io::{self, Write as _},
     path::{Path, PathBuf},
 };
 
@@ -13,7 +13,7 @@ use covey_node::base::options::OptionsError;
 use super::{Launcher, Service, Trigger, run_tool};
 use crate::{CliError, CliResult, out::Out};
 
-/// Rules for stops and restarts. The unit of the package has the same ones, with their reasons.
+/// Rules for stops and restarts. The unit file of the headless package explains each of them.
 const SUPERVISION: &str = "\
 KillMode=process
 RestartKillSignal=SIGUSR1
@@ -27,6 +27,7 @@ RestartSec=5";
 pub(super) struct UserUnit {
     service: Service,
     user: String,
+    /// Folder of the user's unit files.
     folder: PathBuf,
 }
 
@@ -37,6 +38,7 @@ impl UserUnit {
             let text = "this computer does not run systemd: let its init system run `covey node`";
             return Err(CliError::Failed(text.to_owned()));
         }
+
         let folder = env::home_dir().ok_or(OptionsError::NoHome)?.join(".config/systemd/user");
         Ok(Self { service, user: run_tool("id", &["-un"])?, folder })
     }
@@ -50,32 +52,43 @@ impl UserUnit {
         let answer = run_tool("loginctl", &["show-user", "--property=Linger", &self.user]);
         answer.is_ok_and(|answer| answer == "Linger=yes")
     }
+
+    fn write_file(&self) -> io::Result<()> {
+        fs::create_dir_all(&self.folder)?;
+
+        let mut file = fs::File::create(self.folder.join(self.name()))?;
+        file.write_all(unit_text(&self.service).as_bytes())?;
+        file.sync_all()
+    }
 }
 
 impl Launcher for UserUnit {
     fn trigger(&self) -> Option<Trigger> {
         let is_enabled = self.folder.join("default.target.wants").join(self.name()).exists();
-        is_enabled.then(|| if self.lingers() { Trigger::Boot } else { Trigger::Login })
+        if !is_enabled {
+            return None;
+        }
+
+        Some(if self.lingers() { Trigger::Boot } else { Trigger::Login })
     }
 
     fn install(&self, out: &Out) -> CliResult<()> {
         // Without a session, as after `su`, this fails before anything is written.
         systemctl(&["daemon-reload"])?;
-        let write = || {
-            fs::create_dir_all(&self.folder)?;
-            let mut file = fs::File::create(self.folder.join(self.name()))?;
-            file.write_all(unit_text(&self.service).as_bytes())?;
-            file.sync_all()
-        };
-        write().map_err(|source| CliError::Io { what: "write the unit", source })?;
+
+        self.write_file().map_err(|source| CliError::Io { what: "write the unit", source })?;
         systemctl(&["enable", &self.name()])?;
+
+        // Lingering may need root. The service also works without it, while the user is logged in.
         let user = self.user.as_str();
-        let enable_linger = || run_tool("loginctl", &["--no-ask-password", "enable-linger", user]);
-        if !self.lingers() && enable_linger().is_err() {
+        if !self.lingers()
+            && run_tool("loginctl", &["--no-ask-password", "enable-linger", user]).is_err()
+        {
             out.note(&format!(
                 "the node ends when you log out, until you run `sudo loginctl enable-linger {user}`"
             ));
         }
+
         Ok(())
     }
 
@@ -99,6 +112,7 @@ fn systemctl(arguments: &[&str]) -> CliResult<()> {
 fn unit_text(service: &Service) -> String {
     let variables: Vec<String> =
         service.variables.iter().map(|(name, value)| quote(&format!("{name}={value}"))).collect();
+
     format!(
         "# `covey service install` replaces this file; use `systemctl --user edit` for changes.\n\
          [Unit]\nDescription=Covey node\n\n\

@@ -18,31 +18,37 @@ const CREATE_NO_WINDOW: u32 = 0x0800_0000;
 
 /// Value under [`RUN_KEY`].
 #[derive(Debug)]
-pub(super) struct LoginEntry(pub(super) Service);
+pub(super) struct LoginEntry {
+    pub(super) service: Service,
+}
 
 impl Launcher for LoginEntry {
     fn trigger(&self) -> Option<Trigger> {
-        run_tool("reg", &["query", RUN_KEY, "/v", &self.0.name()]).is_ok().then_some(Trigger::Login)
+        let is_installed = run_tool("reg", &["query", RUN_KEY, "/v", &self.service.name()]).is_ok();
+        if is_installed { Some(Trigger::Login) } else { None }
     }
 
     fn install(&self, _out: &Out) -> CliResult<()> {
         // `covey node` itself would keep a console window open.
-        let line = format!("\"{}\" service start {}", self.0.program, self.0.profile_option());
-        run_tool("reg", &["add", RUN_KEY, "/f", "/v", &self.0.name(), "/d", &line]).map(drop)
+        let line =
+            format!("\"{}\" service start {}", self.service.program, self.service.profile_option());
+        run_tool("reg", &["add", RUN_KEY, "/f", "/v", &self.service.name(), "/d", &line]).map(drop)
     }
 
     fn start(&self) -> CliResult<()> {
-        let mut command = Command::new(&self.0.program);
-        command.arg("node").arg(self.0.profile_option());
+        let mut command = Command::new(&self.service.program);
+        command.arg("node").arg(self.service.profile_option());
         command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null());
-        // Windows cannot delete the working folder of a process.
+
+        // Windows cannot delete the working folder of a process, so the node must not inherit ours.
         command.current_dir(env::home_dir().unwrap_or_else(env::temp_dir));
         #[cfg(windows)]
         std::os::windows::process::CommandExt::creation_flags(&mut command, CREATE_NO_WINDOW);
+
         command.spawn().map(drop).map_err(|source| CliError::Io { what: "start the node", source })
     }
 
     fn uninstall(&self) -> CliResult<()> {
-        run_tool("reg", &["delete", RUN_KEY, "/f", "/v", &self.0.name()]).map(drop)
+        run_tool("reg", &["delete", RUN_KEY, "/f", "/v", &self.service.name()]).map(drop)
     }
 }

@@ -1,4 +1,8 @@
 //! Implements the commands for locks, elections and semaphores.
+//!
+//! To the node, all three are leases: a lock has one permit, a semaphore has several, and the
+//! leader of an election is the holder of its only permit. Each grant has a fencing token, which an
+//! election calls its *term*.
 
 use std::time::Duration;
 
@@ -76,6 +80,7 @@ pub(super) async fn semaphore(client: &Client, out: &Out, verb: SemaphoreVerb) -
     }
 }
 
+/// Acquires one of the `permits` of `lock`, and prints its fencing token.
 async fn acquire(
     client: &Client,
     out: &Out,
@@ -92,6 +97,7 @@ async fn acquire(
         wait_ms: wait.map(text::millis),
         key,
     };
+
     let limit = wait.unwrap_or_default().saturating_add(RESPONSE_TIMEOUT);
     let grant = client.request_within(&request, limit).await?;
     out.result(&grant, || grant.token.to_string());
@@ -105,27 +111,34 @@ async fn renew(client: &Client, out: &Out, lock: LockKey, token: u64) -> CliResu
 /// Prints the leader and each successor. Short terms may be missed, but no term is printed twice.
 async fn observe(client: &Client, out: &Out, lock: LockKey, once: bool) -> CliResult<()> {
     let names = node::names_for(client, out).await?;
+
+    // The first request returns at once. The later ones wait until the leader changes.
     let mut last_token = None;
     let mut wait = Duration::ZERO;
+
     while !out.closed() {
         let request =
             WatchLease { lock: lock.clone(), known: last_token, wait_ms: Some(text::millis(wait)) };
         let response =
             client.request_within(&request, wait.saturating_add(RESPONSE_TIMEOUT)).await?;
+
         let token = leader_token(response.found.as_ref());
-        if token != last_token || wait.is_zero() {
+        let is_first_request = wait.is_zero();
+        if is_first_request || token != last_token {
             if out.json {
                 out.json_line(&response);
             } else {
                 out.line(&leader_text(response.found.as_ref(), &names));
             }
         }
+
         if once {
             return Ok(());
         }
         last_token = token;
         wait = WATCH_TIMEOUT;
     }
+
     Ok(())
 }
 

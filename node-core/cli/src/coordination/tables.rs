@@ -1,4 +1,5 @@
-//! Formats the state of the Raft group and of coordination.
+//! Text output of `covey coordination`: the state of the Raft group, and one table for each kind of
+//! primitive that is in use.
 
 use covey_cluster_logic::coordination::{
     BarrierView, CounterView, DecisionView, LockView, VariableRow,
@@ -12,32 +13,36 @@ pub(super) fn text(view: &CoordinationView, names: &NodeNameTable) -> String {
     let Some(group) = &view.group else {
         return "This node is not in a Raft group; its log has the reason.".to_owned();
     };
+
+    let members: Vec<_> = group.members.iter().map(|member| member_row(member, names)).collect();
+    let leases = view.locks.iter().flat_map(|lock| lease_rows(lock, names)).collect();
+    let barriers = view.barriers.iter().map(barrier_row).collect();
+    let counters = view.counters.iter().map(counter_row).collect();
+    let variables = view.variables.iter().map(|row| variable_row(row, names)).collect();
+    let decisions = view.decisions.iter().map(|row| decision_row(row, names)).collect();
+
     let mut parts = vec![summary(group, names)];
     let mut add_table = |titles: &[&str], rows: Vec<Vec<String>>| {
         if !rows.is_empty() {
             parts.push(table(titles, &rows));
         }
     };
-    let members = group.members.iter().map(|member| member_row(member, names));
-    add_table(&["MEMBER", "ROLE", "ONLINE", "LAG"], members.collect());
-    let locks = view.locks.iter().flat_map(|lock| lease_rows(lock, names));
-    add_table(&["NAME", "KIND", "HOLDER", "TOKEN", "QUEUE"], locks.collect());
-    add_table(&["BARRIER", "ARRIVED", "PARTIES"], view.barriers.iter().map(barrier_row).collect());
-    add_table(
-        &["COUNTER", "SCOPE", "VALUE", "VERSION"],
-        view.counters.iter().map(counter_row).collect(),
-    );
-    let variables = view.variables.iter().map(|row| variable_row(row, names));
-    add_table(&["VARIABLE", "SCOPE", "STRATEGY", "BYTES", "VERSION", "BY"], variables.collect());
-    let decisions = view.decisions.iter().map(|row| decision_row(row, names));
-    add_table(&["DECISION", "ANSWER", "VERSION", "BY"], decisions.collect());
+    add_table(&["MEMBER", "ROLE", "ONLINE", "LAG"], members);
+    add_table(&["NAME", "KIND", "HOLDER", "TOKEN", "QUEUE"], leases);
+    add_table(&["BARRIER", "ARRIVED", "PARTIES"], barriers);
+    add_table(&["COUNTER", "SCOPE", "VALUE", "VERSION"], counters);
+    add_table(&["VARIABLE", "SCOPE", "STRATEGY", "BYTES", "VERSION", "BY"], variables);
+    add_table(&["DECISION", "ANSWER", "VERSION", "BY"], decisions);
+
     parts.join("\n\n")
 }
 
+/// Formats the first line: the leader, the quorum, and the progress through the log.
 fn summary(group: &GroupView, names: &NodeNameTable) -> String {
     if let Some(reason) = &group.stopped {
         return format!("Consensus has stopped on this node: {reason}");
     }
+
     let GroupView { voters_reachable, voters_needed, term, applied, last, .. } = group;
     let leader = match group.leader {
         Some(leader) => format!("leader {}, term {term}", names.of(leader)),
@@ -48,6 +53,7 @@ fn summary(group: &GroupView, names: &NodeNameTable) -> String {
     } else {
         format!("NO QUORUM: {voters_reachable} voters reachable, {voters_needed} needed")
     };
+
     format!("{leader}; {reachability}; {applied} of {last} entries applied")
 }
 
@@ -59,7 +65,11 @@ fn member_row(member: &RaftMemberView, names: &NodeNameTable) -> Vec<String> {
         RaftRole::Leader => "leader",
     };
     let reachable = if member.reachable { "yes" } else { "no" };
-    let lag = member.lag.map_or_else(|| "–".to_owned(), |lag| lag.to_string());
+    let lag = match member.lag {
+        Some(lag) => lag.to_string(),
+        None => "–".to_owned(),
+    };
+
     vec![names.of(member.node), role.to_owned(), reachable.to_owned(), lag]
 }
 
@@ -72,16 +82,19 @@ fn lease_rows(view: &LockView, names: &NodeNameTable) -> Vec<Vec<String>> {
         LockKind::Names => "names".to_owned(),
         LockKind::Semaphore => format!("semaphore of {}", view.permits),
     };
-    let row = |(index, lease): (usize, &covey_cluster_logic::coordination::LeaseView)| {
-        let holder = format!("{} on {}", lease.holder.session, names.of(lease.holder.node));
-        let queue_length = if index == 0 { view.queue.len().to_string() } else { String::new() };
-        let name = match view.lock.named_node() {
-            Some(node) => names.of(node),
-            None => view.lock.name.to_string(),
-        };
-        vec![name, kind.clone(), holder, lease.token.to_string(), queue_length]
+    let name = match view.lock.named_node() {
+        Some(node) => names.of(node),
+        None => view.lock.name.to_string(),
     };
-    view.leases.iter().enumerate().map(row).collect()
+
+    let mut rows = Vec::new();
+    for lease in &view.leases {
+        let holder = format!("{} on {}", lease.holder.session, names.of(lease.holder.node));
+        let queue_length =
+            if rows.is_empty() { view.queue.len().to_string() } else { String::new() };
+        rows.push(vec![name.clone(), kind.clone(), holder, lease.token.to_string(), queue_length]);
+    }
+    rows
 }
 
 fn barrier_row(view: &BarrierView) -> Vec<String> {
@@ -95,16 +108,23 @@ fn counter_row(view: &CounterView) -> Vec<String> {
 }
 
 fn variable_row(view: &VariableRow, names: &NodeNameTable) -> Vec<String> {
-    let bytes = view.bytes.to_string();
-    let version = view.version.to_string();
-    let strategy = view.strategy.map_or_else(|| "–".to_owned(), |strategy| strategy.to_string());
+    let strategy = match view.strategy {
+        Some(strategy) => strategy.to_string(),
+        None => "–".to_owned(),
+    };
     let strategy_text = match view.writes {
         1 => strategy,
         writes => format!("{strategy}, {writes} concurrent writes"),
     };
-    let name = view.name.to_string();
-    let scope = view.scope.to_string();
-    vec![name, scope, strategy_text, bytes, version, names.of(view.by)]
+
+    vec![
+        view.name.to_string(),
+        view.scope.to_string(),
+        strategy_text,
+        view.bytes.to_string(),
+        view.version.to_string(),
+        names.of(view.by),
+    ]
 }
 
 fn decision_row(view: &DecisionView, names: &NodeNameTable) -> Vec<String> {
@@ -116,6 +136,7 @@ fn decision_row(view: &DecisionView, names: &NodeNameTable) -> Vec<String> {
 pub(super) fn recovery(recovery: &RecoveryPreview, names: &NodeNameTable) -> String {
     let RecoveryPreview { voters_reachable, voters_needed, lost, revision, unconfirmed } = recovery;
     let lost: Vec<String> = lost.iter().map(|node| names.of(*node)).collect();
+
     format!(
         "{voters_reachable} of {voters_needed} required voters are reachable.\n\
          Kept: {revision} changes on this node, {unconfirmed} of them unconfirmed.\n\

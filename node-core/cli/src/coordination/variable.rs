@@ -1,8 +1,12 @@
 //! Implements `covey variable`.
+//!
+//! A variable is a named value with a version. Its scope decides how it is replicated: `local` not
+//! at all, `cluster` by consensus, and `global` by merging, so that it stays writable during a
+//! partition. A global variable can therefore hold several concurrent writes.
 
 use std::time::Duration;
 
-use covey_cluster_logic::coordination::{ConflictView, ValueRule, VariableView};
+use covey_cluster_logic::coordination::{ValueRule, VariableView};
 use covey_node::control::{
     ListNodes, ReadVariable, RegisterVariable, RemoveVariable, SetVariable, WatchVariable,
 };
@@ -26,10 +30,12 @@ pub(super) async fn run(client: &Client, out: &Out, verb: VariableVerb) -> CliRe
         VariableVerb::Register { variable, value, scope, strategy, rule, writers } => {
             let nodes = client.request(&ListNodes {}).await?;
             let node_names = find_node::named(&nodes);
-            let writers: CliResult<_> =
-                writers.iter().map(|text| find_node::node(text, &node_names)).collect();
+            let writers = writers
+                .iter()
+                .map(|text| find_node::node(text, &node_names))
+                .collect::<CliResult<_>>()?;
+
             let rule = rule.unwrap_or(ValueRule::Text);
-            let writers = writers?;
             let request =
                 RegisterVariable { variable, value, scope, strategy, rule, writers, key: None };
             client.show(out, &request, |reply| reply.version.to_string()).await?;
@@ -57,21 +63,25 @@ pub(super) async fn run(client: &Client, out: &Out, verb: VariableVerb) -> CliRe
             client.change(out, &request, "variable removed").await?;
         }
     }
+
     Ok(())
 }
 
 /// Prints each write after version `since`, and a note where writes are no longer retained.
 async fn watch(client: &Client, out: &Out, variable: Name, since: u64) -> CliResult<()> {
     let mut last_version = since;
+
     while !out.closed() {
         let variable = variable.clone();
         let wait_ms = text::millis(WATCH_TIMEOUT);
         let request = WatchVariable { variable, scope: None, known: last_version, wait_ms };
         let response =
             client.request_within(&request, WATCH_TIMEOUT.saturating_add(RESPONSE_TIMEOUT)).await?;
+
         if !response.complete {
             out.note("some writes are missing: only recent ones are stored");
         }
+
         for write in response.writes {
             last_version = write.version;
             if out.json {
@@ -81,18 +91,37 @@ async fn watch(client: &Client, out: &Out, variable: Name, since: u64) -> CliRes
             }
         }
     }
+
     Ok(())
 }
 
+/// Formats the terms of a variable, its writes from the newest on, and any concurrent writes.
 fn history_text(view: &VariableView, names: &NodeNameTable) -> String {
-    let current_write = (view.version, view.by, value_text(view));
-    let earlier_writes =
-        view.history.iter().rev().map(|write| (write.version, write.by, write.value.clone()));
-    let row =
-        |(version, by, value): (u64, _, String)| vec![version.to_string(), names.of(by), value];
-    let rows: Vec<_> = [current_write].into_iter().chain(earlier_writes).map(row).collect();
-    let writers: Vec<_> = view.terms.writers.iter().map(|node| names.of(*node)).collect();
-    let writers = if writers.is_empty() { "any node".to_owned() } else { writers.join(", ") };
+    let terms = terms_text(view, names);
+
+    let mut rows = vec![vec![view.version.to_string(), names.of(view.by), value_text(view)]];
+    for write in view.history.iter().rev() {
+        rows.push(vec![write.version.to_string(), names.of(write.by), write.value.clone()]);
+    }
+    let history = table(&["VERSION", "BY", "VALUE"], &rows);
+
+    if view.conflict.is_empty() {
+        return format!("{terms}\n{history}");
+    }
+
+    let conflict_rows: Vec<_> =
+        view.conflict.iter().map(|write| vec![names.of(write.by), write.value.clone()]).collect();
+    let conflicts = table(&["CONCURRENT WRITE BY", "VALUE"], &conflict_rows);
+    format!("{terms}\n{history}\n\n{conflicts}")
+}
+
+/// Describes the scope of a variable, the values that it accepts, and who may write it.
+fn terms_text(view: &VariableView, names: &NodeNameTable) -> String {
+    let scope = match view.strategy {
+        Some(strategy) => format!("scope {}, {strategy}", view.scope),
+        None => format!("scope {}", view.scope),
+    };
+
     let rule = match &view.terms.rule {
         ValueRule::Text => "any text".to_owned(),
         ValueRule::Integer { min, max } => format!("a whole number from {min} to {max}"),
@@ -103,24 +132,21 @@ fn history_text(view: &VariableView, names: &NodeNameTable) -> String {
         }
         ValueRule::Json => "a JSON document".to_owned(),
     };
-    let scope = match view.strategy {
-        Some(strategy) => format!("scope {}, {strategy}", view.scope),
-        None => format!("scope {}", view.scope),
-    };
-    let history = table(&["VERSION", "BY", "VALUE"], &rows);
-    if view.conflict.is_empty() {
-        return format!("{scope}: {rule}, written by {writers}\n{history}");
-    }
-    let conflict_row = |write: &ConflictView| vec![names.of(write.by), write.value.clone()];
-    let conflict_rows: Vec<_> = view.conflict.iter().map(conflict_row).collect();
-    let conflicts = table(&["CONCURRENT WRITE BY", "VALUE"], &conflict_rows);
-    format!("{scope}: {rule}, written by {writers}\n{history}\n\n{conflicts}")
+
+    let writer_names: Vec<_> = view.terms.writers.iter().map(|node| names.of(*node)).collect();
+    let writers =
+        if writer_names.is_empty() { "any node".to_owned() } else { writer_names.join(", ") };
+
+    format!("{scope}: {rule}, written by {writers}")
 }
 
 /// Formats the value; concurrent writes stand on separate lines.
 fn value_text(view: &VariableView) -> String {
-    let concurrent_values = view.conflict.iter().map(|write| write.value.as_str());
-    view.value.clone().unwrap_or_else(|| concurrent_values.collect::<Vec<_>>().join("\n"))
+    if let Some(value) = &view.value {
+        return value.clone();
+    }
+
+    view.conflict.iter().map(|write| write.value.as_str()).collect::<Vec<_>>().join("\n")
 }
 
 fn missing_error(variable: &Name) -> CliError {

@@ -1,4 +1,8 @@
 //! Original folders of stacks: their state in `covey show`, and the files that people edit there.
+//!
+//! The *original folders* are the folders that a stack mounts on the computer where it was
+//! imported. While the stack runs on another computer, edits in those folders do not reach it.
+//! `covey apply` and `covey data send` find such edits, and send them to the stack.
 
 use covey_import::{ImportAction, ImportComparison};
 use covey_node::control::{EditedFiles, EditsStep, GetStatus, ListEdits, SendEdits};
@@ -13,12 +17,15 @@ use crate::{
 
 /// Edited files of the stacks in a plan.
 #[derive(Debug)]
-pub(crate) struct PlannedEdits(Vec<(Name, EditedFiles)>);
+pub(crate) struct PlannedEdits {
+    /// Name and files of each stack that has edits.
+    stacks: Vec<(Name, EditedFiles)>,
+}
 
 impl PlannedEdits {
     /// Asks for the edited files of the stacks that a plan keeps or changes.
     pub(crate) async fn find(client: &Client, out: &Out, comparison: &ImportComparison) -> Self {
-        let mut edits = Vec::new();
+        let mut stacks = Vec::new();
         for step in &comparison.steps {
             if !step.has_data || !matches!(step.action, ImportAction::Keep | ImportAction::Change) {
                 continue;
@@ -26,27 +33,33 @@ impl PlannedEdits {
 
             let name = step.name.clone();
             match client.request_within(&ListEdits { name: name.clone() }, MAX_TIMEOUT).await {
-                Ok(files) => edits.extend(files.map(|files| (name, files))),
+                Ok(Some(files)) => stacks.push((name, files)),
+                Ok(None) => {}
                 Err(error) => out.note(&format!("cannot look for edited files of {name}: {error}")),
             }
         }
-        Self(edits)
+
+        Self { stacks }
     }
 
     /// Returns the paragraphs that follow the description of the plan.
     pub(crate) fn describe(&self) -> String {
-        let paragraphs = self.0.iter().map(|(name, files)| format!("\n\n{}", offer(name, files)));
-        paragraphs.collect::<Vec<_>>().concat()
+        let mut text = String::new();
+        for (name, files) in &self.stacks {
+            text.push_str("\n\n");
+            text.push_str(&offer(name, files));
+        }
+        text
     }
 
     /// Returns `true` if no stack has edited files.
     pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.stacks.is_empty()
     }
 
-    /// Sends the files that need no choice between two sides.
+    /// Sends the edited files, except where a person has to choose between two versions.
     pub(crate) async fn send(&self, client: &Client, out: &Out) -> CliResult<()> {
-        for (name, files) in &self.0 {
+        for (name, files) in &self.stacks {
             if matches!(files.step, EditsStep::Choose { .. }) {
                 out.note(&format!("the edited files of {name} were not sent"));
                 continue;
@@ -58,30 +71,37 @@ impl PlannedEdits {
                 out.line(&confirmation(name, &sent));
             }
         }
+
         Ok(())
     }
 }
 
 /// Implements `covey data send`.
 pub(super) async fn send(client: &Client, out: &Out, name: Name) -> CliResult<()> {
-    let text = |files: &EditedFiles| format!("{}\n{}", confirmation(&name, files), list(files));
-    super::show(client, out, &SendEdits { name: name.clone() }, text).await
+    let files = client.request_within(&SendEdits { name: name.clone() }, MAX_TIMEOUT).await?;
+    out.result(&files, || format!("{}\n{}", confirmation(&name, &files), list(&files)));
+    Ok(())
 }
 
 /// Tells people that the original folders of a stack are out of date, or have changed.
 pub(super) async fn print_originals(client: &Client, out: &Out, name: &Name) -> CliResult<()> {
     let kinds = [ProblemKind::OriginalsOutdated, ProblemKind::OriginalsEdited];
+
     for problem in client.request(&GetStatus {}).await?.problems {
-        if kinds.contains(&problem.kind) && problem.subject.agent() == Some(name) {
-            out.line(&format!("{}. {}", problem.text, problem.detail));
-            for remedy in &problem.remedies {
-                out.line(&format!("  {}: {}", remedy.label, remedy.line));
-            }
+        if !kinds.contains(&problem.kind) || problem.subject.agent() != Some(name) {
+            continue;
+        }
+
+        out.line(&format!("{}. {}", problem.text, problem.detail));
+        for remedy in &problem.remedies {
+            out.line(&format!("  {}: {}", remedy.label, remedy.line));
         }
     }
+
     Ok(())
 }
 
+/// Describes what applying the plan would do with the edited files of a stack.
 fn offer(name: &Name, files: &EditedFiles) -> String {
     let heading = match &files.step {
         EditsStep::Restart => {
@@ -93,6 +113,7 @@ fn offer(name: &Name, files: &EditedFiles) -> String {
              `covey data ls {name}`"
         ),
     };
+
     format!("{heading}:\n{}", list(files))
 }
 
@@ -102,7 +123,12 @@ fn confirmation(name: &Name, files: &EditedFiles) -> String {
 
 fn list(files: &EditedFiles) -> String {
     let mut lines: Vec<String> = files.paths.iter().map(|path| format!("  {path}")).collect();
+
+    // The node reports only the first paths.
     let more = files.total.saturating_sub(lines.len() as u64);
-    lines.extend((more > 0).then(|| format!("  and {more} more")));
+    if more > 0 {
+        lines.push(format!("  and {more} more"));
+    }
+
     lines.join("\n")
 }

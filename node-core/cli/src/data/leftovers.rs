@@ -1,4 +1,7 @@
 //! Implements `covey data leftovers`.
+//!
+//! *Leftovers* are files that a job, or an agent without a data folder, wrote into its working
+//! folder. The node sets them aside for a while, so that people can still get them back.
 
 use covey_node::control::{DownloadLeftover, LeftoverView, ListLeftovers, RemoveLeftover};
 
@@ -35,6 +38,8 @@ pub(crate) async fn mention(client: &Client, out: &Out, request: &ListLeftovers)
     if out.json {
         return;
     }
+
+    // This is only a hint, so a failed request must not fail the command.
     for leftover in client.request(request).await.unwrap_or_default() {
         out.note(&format!(
             "{} left {}, kept until {}: `covey data leftovers get {} FOLDER`",
@@ -50,29 +55,40 @@ fn leftover_table(leftovers: &[LeftoverView], names: &NodeNameTable) -> String {
     if leftovers.is_empty() {
         return "No reachable computer has such leftover files.".to_owned();
     }
-    let row = |leftover: &LeftoverView| {
-        vec![
+
+    let mut rows = Vec::new();
+    for leftover in leftovers {
+        rows.push(vec![
             leftover.id.clone(),
             origin(leftover),
             names.of(leftover.node),
             expiry(leftover),
             size(leftover.size),
             file_names(leftover),
-        ]
-    };
-    let rows: Vec<_> = leftovers.iter().map(row).collect();
+        ]);
+    }
+
     table(&["ID", "FROM", "NODE", "KEPT UNTIL", ">SIZE", "FILES"], &rows)
 }
 
+/// Names the agent or job that wrote the files.
 fn origin(leftover: &LeftoverView) -> String {
-    let agent = leftover.agent.as_ref().map(ToString::to_string);
-    agent.or_else(|| leftover.job.map(|job| format!("job {job}"))).unwrap_or_default()
+    match (&leftover.agent, leftover.job) {
+        (Some(agent), _) => agent.to_string(),
+        (None, Some(job)) => format!("job {job}"),
+        (None, None) => String::new(),
+    }
 }
 
+/// Returns the words that follow "kept until".
 fn expiry(leftover: &LeftoverView) -> String {
-    leftover.expires.map_or_else(|| "you delete them".to_owned(), text::format_time)
+    match leftover.expires {
+        Some(time) => text::format_time(time),
+        None => "you delete them".to_owned(),
+    }
 }
 
+/// Lists the few file names that the node reports, and counts the other files.
 fn file_names(leftover: &LeftoverView) -> String {
     let names = leftover.names.join(", ");
     match leftover.files.saturating_sub(leftover.names.len() as u64) {

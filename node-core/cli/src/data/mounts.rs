@@ -1,9 +1,13 @@
 //! Mounts of stacks: their classes in a plan, their protection, and `covey data mounts`.
+//!
+//! Each folder or volume that a stack mounts has a *class*. Only the class `data` gets snapshots
+//! and a copy on a second computer, so these tables show people which files they have to back up
+//! themselves.
 
 use covey_import::{ImportedAgent, PlannedMount};
 use covey_node::control::{ListMounts, MountView, SetMountClass};
 use covey_os::clock;
-use covey_types::{Name, agent::MountClass};
+use covey_types::{Name, Wall, agent::MountClass};
 
 use super::tables::size;
 use crate::{
@@ -34,18 +38,18 @@ pub(crate) async fn run(
 
 /// Describes the mounts of a planned stack; `None` if it has none.
 pub(crate) fn plan_text(agent: &ImportedAgent) -> Option<String> {
-    let row = |mount: &PlannedMount| {
-        let [bytes, needed] = [mount.bytes, mount.needed_bytes].map(size_or_dash);
-        vec![mount.source.clone(), mount.class.to_string(), bytes, needed, mount.reason.clone()]
-    };
-    let rows: Vec<_> = agent.mounts.iter().map(row).collect();
-    if rows.is_empty() {
+    if agent.mounts.is_empty() {
         return None;
     }
 
+    let rows: Vec<_> = agent.mounts.iter().map(plan_row).collect();
     let mut lines = vec![table(&["MOUNT", "CLASS", "SIZE", "ON EACH COMPUTER", "WHY"], &rows)];
-    let has = |class| agent.mounts.iter().any(|mount| mount.class == class);
-    if has(MountClass::StaysHere) || has(MountClass::NetworkShare) {
+
+    let has_unprotected_mount = agent
+        .mounts
+        .iter()
+        .any(|mount| matches!(mount.class, MountClass::StaysHere | MountClass::NetworkShare));
+    if has_unprotected_mount {
         lines.push("Only data gets snapshots: back up the other files yourself.".to_owned());
     }
     if agent.is_pinned() {
@@ -56,39 +60,54 @@ pub(crate) fn plan_text(agent: &ImportedAgent) -> Option<String> {
             "To change a class, add `--mount MOUNT=data`, `stays_here` or `network_share`.";
         lines.push(advice.to_owned());
     }
+
     Some(lines.join("\n"))
+}
+
+fn plan_row(mount: &PlannedMount) -> Vec<String> {
+    vec![
+        mount.source.clone(),
+        mount.class.to_string(),
+        text::or_dash(mount.bytes.map(size)),
+        text::or_dash(mount.needed_bytes.map(size)),
+        mount.reason.clone(),
+    ]
 }
 
 /// Describes the protection of mounts; `None` if there are none.
 pub(crate) fn protection_text(mounts: &[MountView]) -> Option<String> {
-    let now = clock::wall();
-    let row = |mount: &MountView| {
-        let absent = match mount.class {
-            MountClass::Data => "not yet",
-            MountClass::NetworkShare | MountClass::StaysHere => "no",
-            MountClass::System => "-",
-        };
-        let export = match mount.backup {
-            Some(at) => text::ago(now, at) + " old",
-            None if mount.class == MountClass::Data => "none known".to_owned(),
-            None => absent.to_owned(),
-        };
-        vec![
-            mount.source.clone(),
-            mount.class.to_string(),
-            size_or_dash(mount.bytes),
-            if mount.snapshot.is_some() { "yes" } else { absent }.to_owned(),
-            if mount.has_second_copy { "yes" } else { absent }.to_owned(),
-            export,
-            mount.reason.clone(),
-        ]
-    };
+    if mounts.is_empty() {
+        return None;
+    }
 
-    let rows: Vec<_> = mounts.iter().map(row).collect();
+    let now = clock::wall();
+    let rows: Vec<_> = mounts.iter().map(|mount| protection_row(mount, now)).collect();
     let head = ["MOUNT", "CLASS", "SIZE", "HISTORY", "SECOND COMPUTER", "LAST EXPORT", "WHY"];
-    (!rows.is_empty()).then(|| table(&head, &rows))
+    Some(table(&head, &rows))
 }
 
-fn size_or_dash(bytes: Option<u64>) -> String {
-    bytes.map_or_else(|| "-".to_owned(), size)
+fn protection_row(mount: &MountView, now: Wall) -> Vec<String> {
+    // A protection that is absent will come for data, but never for the other classes.
+    let absent = match mount.class {
+        MountClass::Data => "not yet",
+        MountClass::NetworkShare | MountClass::StaysHere => "no",
+        MountClass::System => "-",
+    };
+    let history = if mount.snapshot.is_some() { "yes" } else { absent };
+    let second_copy = if mount.has_second_copy { "yes" } else { absent };
+    let export = match mount.backup {
+        Some(at) => text::ago(now, at) + " old",
+        None if mount.class == MountClass::Data => "none known".to_owned(),
+        None => absent.to_owned(),
+    };
+
+    vec![
+        mount.source.clone(),
+        mount.class.to_string(),
+        text::or_dash(mount.bytes.map(size)),
+        history.to_owned(),
+        second_copy.to_owned(),
+        export,
+        mount.reason.clone(),
+    ]
 }

@@ -1,4 +1,8 @@
 //! Files that an export leaves out.
+//!
+//! People rely on `covey data export` as their backup, but it contains only the newest snapshots of
+//! data folders. An export of all agents therefore prints notes about the rest, and fails if an
+//! agent writes to an unprotected *place*: a folder or volume outside its data folder.
 
 use covey_node::control::{DataHistory, ListAgents, SnapshotStanding};
 use covey_types::{
@@ -27,35 +31,50 @@ impl Omissions {
             if matches!(agent.runtime.kind(), RuntimeKind::Builtin | RuntimeKind::Endpoint) {
                 continue;
             }
+
             let data = histories.iter().find(|data| data.name == agent.id && data.has_agent);
             omissions.add(&agent.id, data, &agent.unprotected);
         }
-        let summary = omissions.without_data_note();
-        omissions.notes.extend(summary);
+
+        if let Some(note) = omissions.without_data_note() {
+            omissions.notes.push(note);
+        }
 
         for DataHistory { name, .. } in histories.iter().filter(|data| !data.has_agent) {
             let note = format!("not exported: the data of {name}, a removed agent or replica");
             omissions.notes.push(note);
         }
+
         Ok(omissions)
     }
 
+    /// Records the omissions of one agent. `data` is `None` if the agent has no data folder.
     fn add(&mut self, name: &Name, data: Option<&DataHistory>, places: &[UnprotectedPlace]) {
-        let mut snapshots = data.iter().flat_map(|data| &data.snapshots);
-        if data.is_none() {
+        if let Some(data) = data {
+            let has_conflict = data
+                .snapshots
+                .iter()
+                .any(|snapshot| snapshot.standing == SnapshotStanding::Conflict);
+            if has_conflict {
+                self.notes.push(format!("not exported: the other side of the conflict of {name}"));
+            }
+        } else {
             self.without_data.push(name.to_string());
-        } else if snapshots.any(|snapshot| snapshot.standing == SnapshotStanding::Conflict) {
-            self.notes.push(format!("not exported: the other side of the conflict of {name}"));
         }
 
-        // The user has chosen to do without excluded files.
-        let places = places.iter().filter(|place| !matches!(place, UnprotectedPlace::Excluded(_)));
-        self.places.extend(places.map(|place| format!("{place} of {name}")));
+        for place in places {
+            // The user has chosen to do without excluded files.
+            if !matches!(place, UnprotectedPlace::Excluded(_)) {
+                self.places.push(format!("{place} of {name}"));
+            }
+        }
     }
 
     fn without_data_note(&self) -> Option<String> {
-        let names = self.without_data.join(", ");
-        (!names.is_empty()).then(|| format!("not exported, for lack of a data folder: {names}"))
+        if self.without_data.is_empty() {
+            return None;
+        }
+        Some(format!("not exported, for lack of a data folder: {}", self.without_data.join(", ")))
     }
 
     /// Fails if an agent writes to a place that the export lacks.
@@ -63,6 +82,7 @@ impl Omissions {
         if self.places.is_empty() {
             return Ok(());
         }
+
         Err(CliError::Failed(format!(
             "the export does not include {}; back these up another way, and list the agents to \
              export only their data folders: `covey data export FOLDER AGENT…`",
@@ -71,7 +91,7 @@ impl Omissions {
     }
 }
 
-/// Returns the end of a line about the files of an agent that lack `places`.
+/// Returns the suffix ", without …" that lists `places`; an empty string if there are none.
 pub(super) fn without(places: &[UnprotectedPlace]) -> String {
     UnprotectedPlace::list(places).map(|list| format!(", without {list}")).unwrap_or_default()
 }

@@ -1,4 +1,7 @@
-//! Formats snapshots and their files for people.
+//! Formats snapshots and their files for `covey data` and `covey show`.
+//!
+//! The *holder* of an agent's data is the node that used its folder last. A *conflict* is a
+//! snapshot with changes that the running agent lacks; it is kept until a person decides.
 
 use covey_node::control::{
     DataHistory, DataWaitView, FileChanges, FileListing, ListedKind, PathChangeKind,
@@ -18,30 +21,39 @@ pub(super) fn agents(histories: &[DataHistory], names: &NodeNameTable) -> String
         return "No agent has snapshots. `covey start --keep-data` gives an agent a folder."
             .to_owned();
     }
-    let row = |data: &DataHistory| {
-        let has = |standing| data.snapshots.iter().any(|snapshot| snapshot.standing == standing);
-        let notes = [
-            (data.wait.is_some(), "waits"),
-            (data.risk.is_some(), "at risk"),
-            (has(SnapshotStanding::Conflict), "conflict"),
-            (has(SnapshotStanding::Removed), "data of a removed agent or volume"),
-        ];
-        let notes: Vec<&str> =
-            notes.iter().filter(|(applies, _)| *applies).map(|(_, note)| *note).collect();
+
+    let mut rows = Vec::new();
+    for data in histories {
         let latest = newest(data).or(data.snapshots.first());
-        let cell = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
-        vec![
+        rows.push(vec![
             data.name.to_string(),
-            cell(latest.map(|snapshot| text::format_time(snapshot.taken))),
-            cell(latest.map(|snapshot| size(snapshot.size))),
-            cell(latest.map(|snapshot| join_node_names(&snapshot.nodes, names, ", "))),
-            notes.join(", "),
-        ]
-    };
-    table(
-        &["NAME", "NEWEST", ">SIZE", "NODES", "NOTE"],
-        &histories.iter().map(row).collect::<Vec<_>>(),
-    )
+            text::or_dash(latest.map(|snapshot| text::format_time(snapshot.taken))),
+            text::or_dash(latest.map(|snapshot| size(snapshot.size))),
+            text::or_dash(latest.map(|snapshot| join_node_names(&snapshot.nodes, names, ", "))),
+            agent_notes(data),
+        ]);
+    }
+
+    table(&["NAME", "NEWEST", ">SIZE", "NODES", "NOTE"], &rows)
+}
+
+/// Lists in a few words what needs attention about the data of an agent.
+fn agent_notes(data: &DataHistory) -> String {
+    let mut notes = Vec::new();
+    if data.wait.is_some() {
+        notes.push("waits");
+    }
+    if data.risk.is_some() {
+        notes.push("at risk");
+    }
+    if data.snapshots.iter().any(|snapshot| snapshot.standing == SnapshotStanding::Conflict) {
+        notes.push("conflict");
+    }
+    if data.snapshots.iter().any(|snapshot| snapshot.standing == SnapshotStanding::Removed) {
+        notes.push("data of a removed agent or volume");
+    }
+
+    notes.join(", ")
 }
 
 /// Formats a row for each snapshot.
@@ -49,7 +61,9 @@ pub(super) fn snapshots(history: &DataHistory, names: &NodeNameTable) -> String 
     if history.snapshots.is_empty() {
         return format!("There is no snapshot of {}.", history.name);
     }
-    let row = |snapshot: &SnapshotView| {
+
+    let mut rows = Vec::new();
+    for snapshot in &history.snapshots {
         let standing = match snapshot.standing {
             SnapshotStanding::Newest => "newest",
             SnapshotStanding::Earlier => "",
@@ -58,87 +72,118 @@ pub(super) fn snapshots(history: &DataHistory, names: &NodeNameTable) -> String 
             SnapshotStanding::Removed => "removed agent",
             SnapshotStanding::Superseded => "other history",
         };
-        let notes = [standing, &snapshot.cause].into_iter().filter(|note| !note.is_empty());
-        vec![
+        let mut notes: Vec<&str> = vec![standing, &snapshot.cause];
+        notes.retain(|note| !note.is_empty());
+
+        rows.push(vec![
             snapshot.short_id().to_owned(),
             text::format_time(snapshot.taken),
             snapshot.files.to_string(),
             size(snapshot.size),
             join_node_names(&snapshot.nodes, names, ", "),
-            notes.collect::<Vec<_>>().join(", "),
-        ]
-    };
-    let rows: Vec<_> = history.snapshots.iter().map(row).collect();
+            notes.join(", "),
+        ]);
+    }
+
     table(&["ID", "TIME", ">FILES", ">SIZE", "NODES", "NOTE"], &rows)
 }
 
 /// Describes the newest snapshot, followed by the `remarks` on the data.
 pub(super) fn summary(data: &DataHistory, names: &NodeNameTable, now: Wall) -> String {
-    let headline = newest(data).map_or("Data: no snapshot yet.".to_owned(), |snapshot| {
-        let mut other_nodes = snapshot.nodes.clone();
-        other_nodes.retain(|node| *node != snapshot.node);
-        let copies = match other_nodes.as_slice() {
-            [] => "not copied yet".to_owned(),
-            other_nodes => format!("copied to {}", join_node_names(other_nodes, names, " and ")),
-        };
-        format!(
-            "Data: {}; the newest snapshot, {}, was taken {} ago on {}, and is {copies}.",
-            files_and_size(snapshot),
-            snapshot.short_id(),
-            text::ago(now, snapshot.taken),
-            names.of(snapshot.node),
-        )
-    });
-    [headline].into_iter().chain(remarks(data, names)).collect::<Vec<_>>().join("\n")
+    let headline = match newest(data) {
+        Some(snapshot) => newest_snapshot_text(snapshot, names, now),
+        None => "Data: no snapshot yet.".to_owned(),
+    };
+
+    let mut lines = vec![headline];
+    lines.extend(remarks(data, names));
+    lines.join("\n")
+}
+
+fn newest_snapshot_text(snapshot: &SnapshotView, names: &NodeNameTable, now: Wall) -> String {
+    let mut other_nodes = snapshot.nodes.clone();
+    other_nodes.retain(|node| *node != snapshot.node);
+    let copies = match other_nodes.as_slice() {
+        [] => "not copied yet".to_owned(),
+        other_nodes => format!("copied to {}", join_node_names(other_nodes, names, " and ")),
+    };
+
+    format!(
+        "Data: {}; the newest snapshot, {}, was taken {} ago on {}, and is {copies}.",
+        files_and_size(snapshot),
+        snapshot.short_id(),
+        text::ago(now, snapshot.taken),
+        names.of(snapshot.node),
+    )
 }
 
 /// Returns one sentence for each problem of the data, with its remedy: the wait for a lost node, a
 /// risk, and each conflict.
 pub(super) fn remarks(data: &DataHistory, names: &NodeNameTable) -> Vec<String> {
-    let name = &data.name;
-    let wait = data.wait.iter().map(|wait| {
-        let holder = names.of(wait.holder);
-        if wait.needs_holder {
-            return format!("{name} waits for {holder}: no reachable computer has its files.");
-        }
+    let mut remarks = Vec::new();
+    if let Some(wait) = &data.wait {
+        remarks.push(wait_remark(&data.name, wait, names));
+    }
+    if let Some(risk) = &data.risk {
+        remarks.push(risk.clone());
+    }
 
-        let empty_start =
-            || format!(" `covey data accept-loss {name}` starts it without any files.");
-        let offer = wait.offer.as_ref().map_or_else(empty_start, |offer| {
-            format!(
-                " `covey data accept-loss {name}` starts it on {} without its changes after {}.",
-                names.of(offer.node),
-                text::format_time(offer.taken)
-            )
-        });
-        format!("{name} waits for {holder}.{offer}")
-    });
-    let is_conflict = |snapshot: &&SnapshotView| snapshot.standing == SnapshotStanding::Conflict;
-    let conflicts = data.snapshots.iter().filter(is_conflict).map(|snapshot| {
-        let since = snapshot.since.map(|since| format!("from {} ", text::format_time(since)));
-        format!(
-            "{name} continues without its changes on {} {}until {}: `covey data diff {name} {}`.\n\
-             In place of `diff`, `restore` continues with those changes, and `discard` deletes them.",
-            names.of(snapshot.node),
-            since.unwrap_or_default(),
-            text::format_time(snapshot.taken),
-            snapshot.short_id(),
-        )
-    });
-    wait.chain(data.risk.clone()).chain(conflicts).collect()
+    for snapshot in &data.snapshots {
+        if snapshot.standing == SnapshotStanding::Conflict {
+            remarks.push(conflict_remark(&data.name, snapshot, names));
+        }
+    }
+
+    remarks
+}
+
+/// Names the node that an agent waits for, and what a start without that node would lose.
+fn wait_remark(name: &Name, wait: &DataWaitView, names: &NodeNameTable) -> String {
+    let holder = names.of(wait.holder);
+    if wait.needs_holder {
+        return format!("{name} waits for {holder}: no reachable computer has its files.");
+    }
+
+    let loss = match &wait.offer {
+        Some(offer) => format!(
+            "on {} without its changes after {}",
+            names.of(offer.node),
+            text::format_time(offer.taken)
+        ),
+        None => "without any files".to_owned(),
+    };
+    format!("{name} waits for {holder}. `covey data accept-loss {name}` starts it {loss}.")
+}
+
+/// Describes the changes that a conflict holds, and the commands that resolve it.
+fn conflict_remark(name: &Name, snapshot: &SnapshotView, names: &NodeNameTable) -> String {
+    let node = names.of(snapshot.node);
+    let id = snapshot.short_id();
+    let until = text::format_time(snapshot.taken);
+    let period = match snapshot.since {
+        Some(since) => format!("from {} until {until}", text::format_time(since)),
+        None => format!("until {until}"),
+    };
+
+    format!(
+        "{name} continues without its changes on {node} {period}: `covey data diff {name} {id}`.\n\
+         In place of `diff`, `restore` continues with those changes, and `discard` deletes them."
+    )
 }
 
 /// Describes the outcome of `covey data accept-loss`: where the agent starts, and which changes it
 /// lacks.
 pub(super) fn accepted_loss(name: &Name, wait: &DataWaitView, names: &NodeNameTable) -> String {
     let holder = names.of(wait.holder);
-    let start = wait.offer.as_ref().map_or(format!("starting {name} without any files"), |offer| {
-        format!(
+    let start = match &wait.offer {
+        Some(offer) => format!(
             "starting {name} on {} from the snapshot of {}, without the later changes on {holder}",
             names.of(offer.node),
             text::format_time(offer.taken),
-        )
-    });
+        ),
+        None => format!("starting {name} without any files"),
+    };
+
     format!("{start}\nif {holder} returns, its files are kept as a conflict")
 }
 
@@ -147,16 +192,18 @@ pub(super) fn files(listing: &FileListing) -> String {
     if listing.total == 0 {
         return "The folder is empty.".to_owned();
     }
-    let rows = listing.entries.iter().map(|file| {
+
+    let mut rows = Vec::new();
+    for file in &listing.entries {
         let (suffix, size) = match file.kind {
             ListedKind::Folder => ("/", size(file.size)),
             ListedKind::File => ("", size(file.size)),
             ListedKind::Link => ("", "link".to_owned()),
         };
-        let time = file.modified.map_or("-".to_owned(), text::format_time);
-        vec![time, size, format!("{}{suffix}", file.name)]
-    });
-    let rows: Vec<_> = rows.collect();
+        let time = text::or_dash(file.modified.map(text::format_time));
+        rows.push(vec![time, size, format!("{}{suffix}", file.name)]);
+    }
+
     table(&["CHANGED", ">SIZE", "NAME"], &rows) + &omitted_line(listing.total, rows.len())
 }
 
@@ -165,15 +212,17 @@ pub(super) fn changes(changes: &FileChanges) -> String {
     if changes.total == 0 {
         return "Both snapshots have the same files.".to_owned();
     }
-    let rows = changes.changes.iter().map(|change| {
+
+    let mut rows = Vec::new();
+    for change in &changes.changes {
         let kind = match change.kind {
             PathChangeKind::Added => "added",
             PathChangeKind::Removed => "removed",
             PathChangeKind::Changed => "changed",
         };
-        vec![kind.to_owned(), change.path.clone()]
-    });
-    let rows: Vec<_> = rows.collect();
+        rows.push(vec![kind.to_owned(), change.path.clone()]);
+    }
+
     table(&["CHANGE", "PATH"], &rows) + &omitted_line(changes.total, rows.len())
 }
 
@@ -204,6 +253,7 @@ fn join_node_names(nodes: &[NodeId], names: &NodeNameTable, separator: &str) -> 
     if nodes.is_empty() { "no computer".to_owned() } else { nodes.join(separator) }
 }
 
+/// Formats a size in KiB, from 10 MiB on in MiB, and from 10 GiB on in GiB.
 pub(crate) fn size(bytes: u64) -> String {
     match bytes.div_ceil(1_024) {
         kib @ 0..10_240 => format!("{kib} KiB"),

@@ -36,7 +36,7 @@ const OPENING_BIDS: u64 = 4;
 /// Remaining time at which a rival raises. Each bid extends the auction, so it lasts some minutes.
 const RAISE_AT_MS: u64 = 20_000;
 
-/// Memory of the rivals.
+/// Simulated bidders: the owners of the computers that the user is not using.
 #[derive(Debug, Default)]
 pub(super) struct Rivals {
     /// Accounts for which the demo has bid. The user takes one over when `desk` is switched off.
@@ -44,12 +44,15 @@ pub(super) struct Rivals {
 }
 
 impl Rivals {
-    /// Makes the next move of the rivals, and returns the step.
+    /// Makes the next move of the rivals, and returns the step. `own` is the user's computer.
     pub(super) async fn advance(&mut self, cluster: &Cluster, own: &Computer) -> CliResult<Step> {
         let node = cluster.studio.id().ok_or(CliError::Lost)?;
         let target = ReservationTarget::Computer(node);
         let mut auctions = own.call::<ListAuctions>(json!({})).await?;
-        auctions.retain(|it| it.reservation.as_ref().is_some_and(|terms| terms.target == target));
+        auctions.retain(|auction| {
+            auction.reservation.as_ref().is_some_and(|terms| terms.target == target)
+        });
+
         if let Some(price) = auctions.iter().find_map(|auction| self.price_of_user(auction)) {
             let text = format!("You won time on studio for {price} credits.");
             return Ok(Step::done(TITLE, text, None));
@@ -62,11 +65,14 @@ impl Rivals {
         let mut rivals = cluster.running();
         rivals.retain(|computer| computer.name != own.name);
         rivals.reverse();
-        let Some(auction) = auctions.iter().find(|it| it.phase == AuctionPhase::Open) else {
+        let Some(auction) = auctions.iter().find(|auction| auction.phase == AuctionPhase::Open)
+        else {
             return self.begin_round(cluster, &rivals, node).await;
         };
 
         self.raise(auction, own, &rivals).await?;
+
+        // Only the user bids above the limit of the rivals.
         if auction.min_bid.is_some_and(|bid| bid.get() > RIVAL_LIMIT + 1) {
             return Ok(Step::open(TITLE, "You lead. The bidding ends within a minute.", None));
         }
@@ -77,29 +83,35 @@ impl Rivals {
     fn price_of_user(&self, auction: &AuctionView) -> Option<u64> {
         let sale = auction.outcome.as_ref()?.sale.as_ref()?;
         let is_of_user = sale.bid.get() > RIVAL_LIMIT || !self.accounts.contains(&sale.winner);
-        is_of_user.then(|| sale.price.get())
+        if is_of_user { Some(sale.price.get()) } else { None }
     }
 
+    /// Lets a rival who does not lead place the minimum bid, if a bid is due and within the limit.
     async fn raise(
         &mut self,
         auction: &AuctionView,
         own: &Computer,
         rivals: &[&Computer],
     ) -> CliResult<()> {
-        let is_due = auction.bids < OPENING_BIDS
-            || auction.leader == own.account()
-            || auction.remaining_ms.is_some_and(|remaining_ms| remaining_ms < RAISE_AT_MS);
-        let amount = auction.min_bid.filter(|bid| is_due && bid.get() <= RIVAL_LIMIT);
-        let rival = rivals.iter().find(|rival| rival.account() != auction.leader);
-        let Some((rival, amount)) = rival.zip(amount) else { return Ok(()) };
+        let is_new = auction.bids < OPENING_BIDS;
+        let user_leads = auction.leader == own.account();
+        let ends_soon = auction.remaining_ms.is_some_and(|remaining_ms| remaining_ms < RAISE_AT_MS);
+        let is_due = is_new || user_leads || ends_soon;
+
+        let Some(amount) = auction.min_bid else { return Ok(()) };
+        if !is_due || amount.get() > RIVAL_LIMIT {
+            return Ok(());
+        }
+        let Some(rival) = rivals.iter().find(|rival| rival.account() != auction.leader) else {
+            return Ok(());
+        };
 
         self.enter(rival).await?;
         rival.call::<BidInAuction>(json!({ "auction": auction.auction, "amount": amount })).await?;
         Ok(())
     }
 
-    /// Gives up the time of the rivals, and lets them ask for the same time again. A single rival
-    /// holds the time until the user contests it.
+    /// Starts a new auction: the rivals release their reservations, and both request the same time.
     async fn begin_round(
         &mut self,
         cluster: &Cluster,
@@ -113,6 +125,9 @@ impl Rivals {
                 && view.terms.target == target
                 && self.accounts.contains(&Account::Owner(view.holder))
         });
+
+        // A single rival has nobody to compete with. It keeps its free reservation for the user to
+        // contest, until half of the time has passed.
         if let ([rival], [view]) = (rivals, held.as_slice())
             && rival.id() == Some(view.holder)
             && view.price.is_none()
@@ -135,10 +150,11 @@ impl Rivals {
             let request = json!({ "target": target, "length_ms": MINUTES * 60_000, "bid": bid });
             rival.call::<Reserve>(request).await?;
         }
+
         Ok(invitation(cluster, node))
     }
 
-    /// Records that the demo bids for `rival`, and refills the account if earlier rounds emptied it.
+    /// Records that the demo bids for `rival`, and refills an account that earlier rounds emptied.
     async fn enter(&mut self, rival: &Computer) -> CliResult<()> {
         let account = rival.account().ok_or(CliError::Lost)?;
         if !self.accounts.contains(&account) {
@@ -147,9 +163,13 @@ impl Rivals {
 
         let amount = 2 * SUGGESTED_BID;
         let accounts = rival.call::<ListAccounts>(json!({})).await?;
-        if accounts.iter().any(|it| it.account == account && it.balance < amount.cast_signed()) {
+        let is_low = accounts
+            .iter()
+            .any(|view| view.account == account && view.balance < amount.cast_signed());
+        if is_low {
             rival.call::<IssueCredits>(json!({ "to": account, "amount": amount })).await?;
         }
+
         Ok(())
     }
 }

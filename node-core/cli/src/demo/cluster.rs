@@ -1,4 +1,7 @@
 //! The three computers of the demo.
+//!
+//! `Cluster` starts their nodes, and joins them with invite links, as a user would. Any of them can
+//! be switched off, so it also chooses the computer that serves the user's requests.
 
 use std::path::{Path, PathBuf};
 
@@ -16,6 +19,7 @@ use super::{
 };
 use crate::{CliError, CliResult};
 
+/// Settings in which the demo differs from a real cluster.
 const SETTINGS: [(&str, &str); 5] = [
     ("cluster.name", "Demo"),
     // With the default, the cluster would depend on its founder for half a minute.
@@ -30,9 +34,9 @@ const SETTINGS: [(&str, &str); 5] = [
 pub(super) struct Cluster {
     /// Executable of Covey.
     pub(super) program: PathBuf,
-    /// First computer of the user.
+    /// Computer that serves the user at the start.
     pub(super) desk: Computer,
-    /// First computer of the guest book.
+    /// Computer that runs the guest book at the start.
     pub(super) attic: Computer,
     /// Computer whose time is auctioned.
     pub(super) studio: Computer,
@@ -42,7 +46,9 @@ pub(super) struct Cluster {
 
 impl Cluster {
     pub(super) fn new(program: PathBuf, folder: &Path) -> Self {
-        let [desk, attic, studio] = ["desk", "attic", "studio"].map(|it| Computer::new(it, folder));
+        let desk = Computer::new("desk", folder);
+        let attic = Computer::new("attic", folder);
+        let studio = Computer::new("studio", folder);
         Self { program, last_own: Mutex::new(desk.name), desk, attic, studio }
     }
 
@@ -68,7 +74,10 @@ impl Cluster {
     /// as its subscriptions.
     pub(super) fn own(&self) -> Option<&Computer> {
         let mut last_own = self.last_own.lock();
-        let own = self.running().into_iter().min_by_key(|computer| computer.name != *last_own)?;
+        let running = self.running();
+        let previous = running.iter().find(|computer| computer.name == *last_own);
+        let own = *previous.or(running.first())?;
+
         *last_own = own.name;
         Some(own)
     }
@@ -93,15 +102,17 @@ impl Cluster {
         retry(PATIENCE, || self.desk.call::<ChangeSettings>(json!({ "changes": changes }))).await?;
 
         for computer in [&self.attic, &self.studio] {
-            let join = || async {
+            retry(PATIENCE, || async {
                 let invite = self.desk.call::<Invite>(json!({ "role": "admin" })).await?;
                 computer.call::<Join>(json!({ "link": invite.link })).await
-            };
-            retry(PATIENCE, join).await?;
+            })
+            .await?;
         }
+
         retry(PATIENCE, || self.check_voters()).await
     }
 
+    /// Fails until all computers are Raft voters.
     async fn check_voters(&self) -> CliResult<()> {
         let group = self.desk.call::<GetCoordination>(json!({})).await?.group;
         let members = group.map(|group| group.members).unwrap_or_default();
@@ -109,6 +120,7 @@ impl Cluster {
             .iter()
             .filter(|member| matches!(member.role, RaftRole::Voter | RaftRole::Leader))
             .count();
+
         if voters < self.computers().len() {
             return Err(CliError::TimedOut("the computers did not form a cluster".to_owned()));
         }

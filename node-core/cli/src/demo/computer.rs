@@ -1,4 +1,7 @@
 //! Computer of the demo: a node in its own process, with a power switch.
+//!
+//! `Computer` is the handle with which the demo starts, calls and kills that process. `run_node`
+//! is the code that runs inside it.
 
 use std::{
     fs::{self, File},
@@ -32,7 +35,7 @@ pub(super) struct Computer {
     pub(super) name: &'static str,
     /// Folder of the whole demo.
     demo_folder: PathBuf,
-    /// Known since the first start.
+    /// Id of the node, known from its first start on.
     id: OnceLock<NodeId>,
     power: Mutex<Power>,
 }
@@ -68,15 +71,18 @@ impl Computer {
         self.port().is_some()
     }
 
+    /// Whether the process of the node has been started, and has not exited.
     fn has_process(&self) -> bool {
-        self.power.lock().process.as_mut().is_some_and(|it| matches!(it.try_wait(), Ok(None)))
+        let mut power = self.power.lock();
+        let Some(process) = power.process.as_mut() else { return false };
+        matches!(process.try_wait(), Ok(None))
     }
 
     fn data_folder(&self) -> PathBuf {
         self.demo_folder.join(self.name)
     }
 
-    /// Executes the command `R` as the owner of this computer; missing arguments have their defaults.
+    /// Executes the command `R` as the owner of this computer. Omitted arguments get defaults.
     pub(super) async fn call<R: CommandRequest>(&self, arguments: Value) -> CliResult<R::Reply> {
         let client = Client::find(&self.data_folder())?;
         let reply = client.call(R::COMMAND, &arguments, RESPONSE_TIMEOUT).await?;
@@ -90,35 +96,45 @@ impl Computer {
             let mut command = process::command(program, "computer");
             command.arg(&self.demo_folder).arg(self.name).kill_on_drop(true);
             command.stderr(File::create(&log).map_err(cannot("write a log"))?);
+
             // Nothing listens at this socket, so the node doesn't find the user's containers.
             let socket = self.demo_folder.join("the-demo-runs-no-containers");
             command.env("DOCKER_HOST", format!("unix://{}", socket.display()));
+
             let process = command.spawn().map_err(cannot("start a node"))?;
             *self.power.lock() = Power { process: Some(process), port: None };
         }
 
-        let status_unless_ended = || async {
-            if !self.has_process() {
-                return Ok(None);
-            }
-            Client::find(&self.data_folder())?.request(&GetStatus {}).await.map(Some)
-        };
-        let Some(status) = retry(PATIENCE, status_unless_ended).await? else {
-            let log = fs::read_to_string(&log).unwrap_or_default();
-            return Err(CliError::Failed(format!("{} did not start: {}", self.name, log.trim())));
+        let Some(id) = retry(PATIENCE, || self.ask_id()).await? else {
+            let output = fs::read_to_string(&log).unwrap_or_default();
+            return Err(CliError::Failed(format!(
+                "{} did not start: {}",
+                self.name,
+                output.trim()
+            )));
         };
 
-        self.id.get_or_init(|| status.node);
+        self.id.get_or_init(|| id);
         self.power.lock().port = folder::port_in(&self.data_folder());
         Ok(())
     }
 
-    /// Kills the node, which gets no time to hand anything over. Its guard kills its programs.
+    /// Asks the node for its id. Returns `None` if the process has exited, which ends the retries.
+    async fn ask_id(&self) -> CliResult<Option<NodeId>> {
+        if !self.has_process() {
+            return Ok(None);
+        }
+
+        let status = Client::find(&self.data_folder())?.request(&GetStatus {}).await?;
+        Ok(Some(status.node))
+    }
+
+    /// Kills the node, which gets no time for hand-offs. Its process guard kills its programs.
     pub(super) async fn switch_off(&self) {
         let process = self.power.lock().process.take();
         if let Some(mut process) = process {
             // An error means that the process has ended already.
-            drop(process.kill().await);
+            let _ = process.kill().await;
         }
     }
 }
@@ -141,6 +157,7 @@ pub(super) async fn run_node(demo_folder: &Path, name: String) -> CliResult<()> 
         ..StartOptions::default()
     };
     let address = options.control;
+
     let serve = async {
         let node = covey_node::start(options).await?;
         let control = Control::new(node.clone());

@@ -1,4 +1,7 @@
 //! First step of the tour: an entry in the guest book survives the loss of its computer.
+//!
+//! The user signs the guest book, and switches off the computer that runs it. The demo delays that
+//! power cut until the entry has been copied, so that the computer that takes over has it.
 
 use std::time::Duration;
 
@@ -34,15 +37,18 @@ pub(super) async fn start_guestbook(cluster: &Cluster) -> CliResult<()> {
     let request = json!({ "spec": spec, "pin": cluster.attic.id(), "replace": true });
     retry(PATIENCE, || cluster.desk.call::<StartAgent>(request.clone())).await?;
 
-    let is_ready = || async {
-        let agent = agent(&cluster.desk).await?;
-        if serving_host(cluster, &agent).is_none() {
-            let reason = agent.health_note.unwrap_or_default();
-            return Err(CliError::Failed(format!("the guest book did not start: {reason}")));
-        }
-        check_copy(cluster, &cluster.attic).await
-    };
-    retry(PATIENCE, is_ready).await
+    retry(PATIENCE, || check_ready(cluster)).await
+}
+
+/// Fails until the guest book runs, and its data has a copy on another computer.
+async fn check_ready(cluster: &Cluster) -> CliResult<()> {
+    let agent = agent(&cluster.desk).await?;
+    if serving_host(cluster, &agent).is_none() {
+        let reason = agent.health_note.unwrap_or_default();
+        return Err(CliError::Failed(format!("the guest book did not start: {reason}")));
+    }
+
+    check_copy(cluster, &cluster.attic).await
 }
 
 /// Waits until a power cut of `computer` would lose no entry, for at most [`COPY_TIMEOUT`].
@@ -52,20 +58,22 @@ pub(super) async fn await_copy(cluster: &Cluster, computer: &Computer) -> CliRes
 
 /// Fails if `computer` serves the guest book, and the other running computers lack an entry.
 async fn check_copy(cluster: &Cluster, computer: &Computer) -> CliResult<()> {
-    let is_host = |agent: AgentView| {
-        serving_host(cluster, &agent).is_some_and(|host| host.name == computer.name)
-    };
-    if !agent(computer).await.is_ok_and(is_host) {
+    let Ok(view) = agent(computer).await else { return Ok(()) };
+    let is_host = serving_host(cluster, &view).is_some_and(|host| host.name == computer.name);
+    if !is_host {
         return Ok(());
     }
 
     let book = read(computer).await?;
     let mut others = cluster.running();
     others.retain(|other| other.name != computer.name);
+
+    // Every survivor must know of a copy. The file only grows, so a snapshot of the same size has
+    // all entries.
     for other in &others {
         let is_copied = agent(other).await?.data.is_some_and(|data| {
             let has_copy =
-                others.iter().filter_map(|it| it.id()).any(|id| data.nodes.contains(&id));
+                others.iter().filter_map(|other| other.id()).any(|id| data.nodes.contains(&id));
             has_copy && data.size >= book.size_bytes
         });
         if !is_copied {
@@ -73,25 +81,31 @@ async fn check_copy(cluster: &Cluster, computer: &Computer) -> CliResult<()> {
             return Err(CliError::TimedOut(reason.to_owned()));
         }
     }
+
     Ok(())
 }
 
-/// Returns the step as the computer `own` sees it.
+/// Returns the state of this step, as seen from the user's computer `own`.
 pub(super) async fn observe(cluster: &Cluster, own: &Computer) -> CliResult<Step> {
     let agents = own.call::<ListAgents>(json!({})).await?;
     let Some(agent) = agents.iter().find(|agent| is_guestbook(agent) && agent.should_run) else {
         let text = "The guest book was stopped or removed. Start it again, or start a new demo.";
         return Ok(Step::open(TITLE, text, None));
     };
+
     if serving_host(cluster, agent).is_none() {
         let text = "The guest book is down. Covey is looking for a computer that has its data.";
-        let action = cluster.switch_on_action().filter(|_| cluster.running().len() < 2);
+        let action = if cluster.running().len() < 2 { cluster.switch_on_action() } else { None };
         return Ok(Step::open(TITLE, text, action));
     }
 
+    // The step is done once the book has an entry from a computer that is off now.
     let Book { computer: host, entries, .. } = read(own).await?;
-    let is_off = |name: &str| name != host && cluster.named(name).is_some_and(|it| !it.is_on());
-    if let Some(entry) = entries.iter().find(|entry| is_off(&entry.computer)) {
+    let surviving_entry = entries.iter().find(|entry| {
+        entry.computer != host
+            && cluster.named(&entry.computer).is_some_and(|computer| !computer.is_on())
+    });
+    if let Some(entry) = surviving_entry {
         let text = format!(
             "The guest book moved from {} to {host}, with your entry “{}”.",
             entry.computer, entry.text
@@ -99,31 +113,43 @@ pub(super) async fn observe(cluster: &Cluster, own: &Computer) -> CliResult<Step
         return Ok(Step::done(TITLE, text, Some(Action::Read)));
     }
 
-    Ok(if entries.iter().all(|entry| entry.computer != host) {
-        Step::open(TITLE, format!("Sign the guest book, which runs on {host}."), Some(Action::Sign))
-    } else if cluster.running().len() < 2 {
-        Step::open(TITLE, "A failover needs a second computer.", cluster.switch_on_action())
-    } else {
-        let text = format!("Your entry is on {host}. Now cut the power of that computer.");
-        Step::open(TITLE, text, Some(Action::switch(&host, false)))
-    })
+    if entries.iter().all(|entry| entry.computer != host) {
+        let text = format!("Sign the guest book, which runs on {host}.");
+        return Ok(Step::open(TITLE, text, Some(Action::Sign)));
+    }
+    if cluster.running().len() < 2 {
+        let text = "A failover needs a second computer.";
+        return Ok(Step::open(TITLE, text, cluster.switch_on_action()));
+    }
+
+    let text = format!("Your entry is on {host}. Now cut the power of that computer.");
+    Ok(Step::open(TITLE, text, Some(Action::switch(&host, false))))
 }
 
 fn is_guestbook(agent: &AgentView) -> bool {
     agent.id.as_str() == guestbook::NAME
 }
 
+/// Returns the agent of the guest book, as `observer` sees it.
 async fn agent(observer: &Computer) -> CliResult<AgentView> {
     let agents = observer.call::<ListAgents>(json!({})).await?;
-    let agent = agents.into_iter().find(is_guestbook);
-    agent.ok_or_else(|| CliError::Failed(format!("{} knows no guest book", observer.name)))
+    agents
+        .into_iter()
+        .find(is_guestbook)
+        .ok_or_else(|| CliError::Failed(format!("{} knows no guest book", observer.name)))
 }
 
+/// Returns the computer that runs `agent`, if that computer is on and the agent is healthy.
 fn serving_host<'c>(cluster: &'c Cluster, agent: &AgentView) -> Option<&'c Computer> {
-    cluster.with_id(agent.node?).filter(|host| host.is_on() && agent.health == AgentHealth::Healthy)
+    let host = cluster.with_id(agent.node?)?;
+    let is_serving = host.is_on() && agent.health == AgentHealth::Healthy;
+    if is_serving { Some(host) } else { None }
 }
 
 async fn read(gateway: &Computer) -> CliResult<Book> {
-    let book = timeout(READ_TIMEOUT, guestbook::read(gateway.port().ok_or(CliError::Lost)?)).await;
-    book.map_err(|_elapsed| CliError::TimedOut("the guest book did not answer".to_owned()))?
+    let port = gateway.port().ok_or(CliError::Lost)?;
+    match timeout(READ_TIMEOUT, guestbook::read(port)).await {
+        Ok(result) => result,
+        Err(_) => Err(CliError::TimedOut("the guest book did not answer".to_owned())),
+    }
 }

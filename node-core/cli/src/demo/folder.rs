@@ -37,6 +37,8 @@ impl DemoFolder {
             let path = path.display();
             CliError::Failed(format!("cannot use {path}: {error}; set TMPDIR to another folder"))
         };
+
+        // The path is predictable, so another user may have created it first.
         if fs::symlink_metadata(&path).is_err() {
             folder::create_private(&path).map_err(unusable)?;
         }
@@ -44,7 +46,8 @@ impl DemoFolder {
 
         match Lock::take(&path) {
             // The last holder may have deleted the file that this process has locked.
-            Ok(lock) => Ok(Holder::find(&path).map(|_| Self { path, _lock: lock })),
+            Ok(_lock) if Holder::find(&path).is_none() => Ok(None),
+            Ok(lock) => Ok(Some(Self { path, _lock: lock })),
             Err(LockFailure::Held(_)) => Ok(None),
             Err(LockFailure::Io(error)) => Err(unusable(error)),
         }
@@ -52,8 +55,10 @@ impl DemoFolder {
 
     /// Deletes the folders of the nodes, each once its node has ended.
     pub(super) async fn clear(&self) -> CliResult<()> {
-        let attempt = || async { remove_subfolders(&self.path).map_err(cannot("delete the demo")) };
-        retry(PATIENCE, attempt).await
+        retry(PATIENCE, || async {
+            remove_subfolders(&self.path).map_err(cannot("delete the demo"))
+        })
+        .await
     }
 
     pub(super) async fn remove(self) -> CliResult<()> {
@@ -62,20 +67,24 @@ impl DemoFolder {
     }
 }
 
+/// Deletes the data folders in `parent`, and fails at the first one that a node still has locked.
 fn remove_subfolders(parent: &Path) -> io::Result<()> {
     for entry in fs::read_dir(parent)? {
         let entry = entry?;
         if !entry.file_type()?.is_dir() {
             continue;
         }
+
         if let Some(holder) = Holder::find(&entry.path()) {
             return Err(io::Error::other(format!("{holder} still runs")));
         }
         folder::remove(&entry.path())?;
     }
+
     Ok(())
 }
 
+/// Returns the path of this user's demo folder.
 pub(super) fn path() -> PathBuf {
     let user = folder::own_user().map(|user| format!("-{user}")).unwrap_or_default();
     let path = env::temp_dir().join(format!("covey-demo{user}"));
@@ -85,25 +94,30 @@ pub(super) fn path() -> PathBuf {
 /// Returns a client of the running demo.
 pub(super) fn client() -> CliResult<Client> {
     let path = path();
-    let client = folder::check_private(&path).ok().and_then(|()| Client::find(&path).ok());
-    client.ok_or(CliError::NoDemo)
+    folder::check_private(&path).map_err(|_| CliError::NoDemo)?;
+    Client::find(&path).map_err(|_| CliError::NoDemo)
 }
 
 /// Returns the port of the running demo.
 pub(super) fn port() -> CliResult<u16> {
+    // A killed demo can leave its endpoint file behind, so first check that a demo runs.
     drop(client()?);
     port_in(&path()).ok_or(CliError::NoDemo)
 }
 
 /// Returns the port in the endpoint file of `folder`.
 pub(super) fn port_in(folder: &Path) -> Option<u16> {
-    Endpoint::find(folder).ok()??.url.rsplit(':').next()?.parse().ok()
+    let Ok(Some(endpoint)) = Endpoint::find(folder) else { return None };
+    let port = endpoint.url.rsplit(':').next()?;
+    port.parse().ok()
 }
 
 /// Deletes the folder after the demo was killed, unless a new demo has taken it over.
 pub(super) async fn clean_up_after_parent() -> CliResult<()> {
     process::parent_ended().await;
 
-    let claim = || async { DemoFolder::claim()?.ok_or(CliError::Exit(0)) };
-    retry(UNLOCK_TIME, claim).await?.remove().await
+    // A lock that stays held belongs to a new demo. This process then exits with success.
+    let demo_folder =
+        retry(UNLOCK_TIME, || async { DemoFolder::claim()?.ok_or(CliError::Exit(0)) }).await?;
+    demo_folder.remove().await
 }

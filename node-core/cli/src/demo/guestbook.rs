@@ -1,4 +1,8 @@
 //! Guest book of the demo, and its client. It is an ordinary web service that appends to a file.
+//!
+//! The service knows nothing about replication: the file is in its data folder, which Covey copies
+//! to other computers. It serves a page at `/` for browsers, and JSON at `/entries` for the demo's
+//! commands.
 
 use std::{
     env,
@@ -11,7 +15,7 @@ use axum::{
     Json, Router,
     body::Body,
     extract::State,
-    response::{Html, Redirect},
+    response::{Html, IntoResponse as _, Redirect, Response},
     routing::get,
 };
 use covey_os::task::TaskSet;
@@ -54,6 +58,7 @@ pub(super) struct Entry {
 #[derive(Clone, Debug)]
 struct BookFile {
     path: PathBuf,
+    /// Name of the computer on which this process runs.
     computer: String,
 }
 
@@ -62,11 +67,10 @@ type HttpResult<T> = Result<T, (StatusCode, String)>;
 impl BookFile {
     fn read(&self) -> HttpResult<Book> {
         let text = fs::read_to_string(&self.path).map_err(|error| disk_error(&error))?;
-        Ok(Book {
-            computer: self.computer.clone(),
-            entries: text.lines().rev().filter_map(|it| serde_json::from_str(it).ok()).collect(),
-            size_bytes: text.len() as u64,
-        })
+        let entries =
+            text.lines().rev().filter_map(|line| serde_json::from_str(line).ok()).collect();
+
+        Ok(Book { computer: self.computer.clone(), entries, size_bytes: text.len() as u64 })
     }
 
     fn sign(&self, text: &str) -> HttpResult<()> {
@@ -103,8 +107,6 @@ fn disk_error(error: &io::Error) -> (StatusCode, String) {
 
 /// Serves the guest book, as an agent of a computer of the demo.
 pub(super) async fn serve() -> CliResult<()> {
-    let variable =
-        |name: &str| env::var(name).map_err(|error| CliError::Usage(format!("{name}: {error}")));
     // The data folder of each node has the name of its computer.
     let home = PathBuf::from(variable(HostConfig::HOME_VARIABLE)?);
     let file = BookFile {
@@ -113,27 +115,51 @@ pub(super) async fn serve() -> CliResult<()> {
     };
     file.append("").map_err(cannot("create the guest book"))?;
 
-    // A browser's cache would keep the entries on disk after the demo has ended.
-    let show_page = |file: State<BookFile>| async move {
-        file.read().map(|it| ([(header::CACHE_CONTROL, "no-store")], Html(page(&it))))
-    };
-    let sign_page = |file: State<BookFile>, headers: HeaderMap, form: String| async move {
-        check_site(&headers)?;
-        file.sign(&form_text(&form)).map(|()| Redirect::to("/"))
-    };
-    let list = |file: State<BookFile>| async move { file.read().map(Json) };
-    let add = |file: State<BookFile>, headers: HeaderMap, text: String| async move {
-        check_site(&headers)?;
-        file.sign(&text).and_then(|()| file.read()).map(Json)
-    };
     let routes = Router::new()
         .route("/", get(show_page).post(sign_page))
-        .route("/entries", get(list).post(add))
+        .route("/entries", get(list_entries).post(add_entry))
         .with_state(file);
 
     let address = format!("127.0.0.1:{}", variable("PORT")?);
     let listener = TcpListener::bind(address).await.map_err(cannot("listen"))?;
     axum::serve(listener, routes).await.map_err(cannot("serve the guest book"))
+}
+
+/// Returns an environment variable that the node sets for its agents.
+fn variable(name: &str) -> CliResult<String> {
+    env::var(name).map_err(|error| CliError::Usage(format!("{name}: {error}")))
+}
+
+async fn show_page(file: State<BookFile>) -> HttpResult<Response> {
+    let book = file.read()?;
+
+    // A browser's cache would keep the entries on disk after the demo has ended.
+    let headers = [(header::CACHE_CONTROL, "no-store")];
+    Ok((headers, Html(page(&book))).into_response())
+}
+
+async fn sign_page(
+    file: State<BookFile>,
+    headers: HeaderMap,
+    form: String,
+) -> HttpResult<Redirect> {
+    check_site(&headers)?;
+    file.sign(&form_text(&form))?;
+    Ok(Redirect::to("/"))
+}
+
+async fn list_entries(file: State<BookFile>) -> HttpResult<Json<Book>> {
+    file.read().map(Json)
+}
+
+async fn add_entry(
+    file: State<BookFile>,
+    headers: HeaderMap,
+    text: String,
+) -> HttpResult<Json<Book>> {
+    check_site(&headers)?;
+    file.sign(&text)?;
+    file.read().map(Json)
 }
 
 /// Returns the field `text` of a submitted form.
@@ -143,10 +169,6 @@ fn form_text(form: &str) -> String {
 }
 
 fn page(book: &Book) -> String {
-    let escape = |text: &str| text.replace('&', "&amp;").replace('<', "&lt;");
-    let item = |Entry { text, computer }: &Entry| {
-        format!("<li><q>{}</q><small>signed on {}</small></li>", escape(text), escape(computer))
-    };
     let hint = if book.entries.iter().any(|entry| entry.computer != book.computer) {
         "It has moved here with its entries. Go back to the demo for the next step."
     } else {
@@ -154,11 +176,22 @@ fn page(book: &Book) -> String {
          Then <a href=\"/\">reload this page</a>."
     };
 
+    // The entries are inserted last, so that a placeholder in their text is not replaced.
     include_str!("guestbook.html")
         .replace("{hint}", hint)
         .replace("{max}", &MAX_ENTRY_LEN.to_string())
         .replace("{computer}", &escape(&book.computer))
-        .replace("{entries}", &book.entries.iter().map(item).collect::<String>())
+        .replace("{entries}", &book.entries.iter().map(list_item).collect::<String>())
+}
+
+fn list_item(entry: &Entry) -> String {
+    let Entry { text, computer } = entry;
+    format!("<li><q>{}</q><small>signed on {}</small></li>", escape(text), escape(computer))
+}
+
+/// Escapes text for the content of an HTML element.
+fn escape(text: &str) -> String {
+    text.replace('&', "&amp;").replace('<', "&lt;")
 }
 
 /// Reads the guest book through the gateway at `port`.
@@ -178,9 +211,11 @@ async fn request(port: u16, method: Method, text: &str) -> CliResult<Book> {
         .header(header::HOST, format!("{NAME}.localhost:{port}"))
         .body(Body::from(text.to_owned()))
         .map_err(CliError::malformed)?;
+
     let connections = TaskSet::default();
-    let response = http::send(port, request, &connections).await;
-    let (head, body) = response.map_err(cannot("reach the guest book"))?.into_parts();
+    let response =
+        http::send(port, request, &connections).await.map_err(cannot("reach the guest book"))?;
+    let (head, body) = response.into_parts();
 
     let body = body.collect().await.map_err(|_lost| CliError::Lost)?.to_bytes();
     if !head.status.is_success() {

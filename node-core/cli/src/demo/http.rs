@@ -1,4 +1,4 @@
-//! HTTP requests to the nodes of the demo.
+//! HTTP requests to the nodes of the demo, for its proxy and for the client of the guest book.
 
 use std::{io, net::Ipv4Addr};
 
@@ -19,17 +19,24 @@ pub(super) async fn send(
     stream.set_nodelay(true)?;
     let (mut sender, connection) =
         http1::handshake(TokioIo::new(stream)).await.map_err(io::Error::other)?;
-    // If the connection fails, the request fails too.
-    connections.spawn(async move { drop(connection.with_upgrades().await) });
 
-    let client = upgrade::on(&mut request);
+    // The result can be ignored: if the connection fails, the request fails too.
+    connections.spawn(async move {
+        let _ = connection.with_upgrades().await;
+    });
+
+    // Sending consumes the request, so its upgrade is taken before it is known to be needed.
+    let client_upgrade = upgrade::on(&mut request);
     let mut response = sender.send_request(request).await.map_err(io::Error::other)?;
+
     if response.status() == StatusCode::SWITCHING_PROTOCOLS {
-        let node = upgrade::on(&mut response);
+        let node_upgrade = upgrade::on(&mut response);
         connections.spawn(async move {
-            let Ok((client, node)) = tokio::try_join!(client, node) else { return };
-            drop(copy_bidirectional(&mut TokioIo::new(client), &mut TokioIo::new(node)).await);
+            let Ok((client, node)) = tokio::try_join!(client_upgrade, node_upgrade) else { return };
+            // An error ends the WebSocket, which both sides notice.
+            let _ = copy_bidirectional(&mut TokioIo::new(client), &mut TokioIo::new(node)).await;
         });
     }
+
     Ok(response.map(Body::new))
 }

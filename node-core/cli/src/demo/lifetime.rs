@@ -1,4 +1,8 @@
 //! Start and end of the demo.
+//!
+//! The demo claims its folder, opens its proxy, starts the computers, and guides the user through
+//! the tour. However it ends, the nodes are killed and the folder is deleted. An *attached* demo
+//! was started by another program, and also ends with that program, or when nobody uses it.
 
 use std::{env, future::pending, net::Ipv4Addr, sync::Arc, time::Duration};
 
@@ -26,31 +30,26 @@ use crate::{CliError, CliResult, client::MAX_TIMEOUT, node::termination_signal, 
 const IDLE_TIMEOUT: Duration = Duration::from_mins(15);
 /// Time for another demo to open its port, or to delete its folder.
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(10);
-/// Time for the last responses, such as that to `demo.end`.
+/// Time for the last responses, such as the response to `demo.end`.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// Runs a demo until its end, or shows the one that is running.
 pub(super) async fn run(out: &Out, is_attached: bool) -> CliResult<()> {
-    let claim_or_show = || async {
-        let folder = DemoFolder::claim()?;
-        if folder.is_none() {
-            show_running(out).await?;
-        }
-        Ok(folder)
-    };
-    let Some(folder) = retry(CLAIM_TIMEOUT, claim_or_show).await? else { return Ok(()) };
+    let Some(folder) = retry(CLAIM_TIMEOUT, || claim_or_show(out)).await? else { return Ok(()) };
 
     // The child deletes the folder after a kill or a hangup, and after each early return below.
     let program = env::current_exe().map_err(cannot("find the program covey"))?;
     let mut cleanup = process::command(&program, "cleanup").spawn().map_err(cannot("start"))?;
     folder.clear().await?;
 
+    // The endpoint file points at the proxy, so that commands find the demo as they find a node.
     let listener =
         LoopbackListener::bind((Ipv4Addr::LOCALHOST, 0).into()).map_err(cannot("listen"))?;
     let address = listener.local_addr().map_err(cannot("listen"))?;
     let token = Token::new(entropy::bytes().map_err(|error| CliError::Failed(error.to_string()))?);
     let endpoint = Endpoint::new(address, token);
     let _file = endpoint.clone().write_to(&folder.path).map_err(cannot("write the address"))?;
+
     let proxy = Arc::new(Proxy::new(Cluster::new(program, &folder.path), token, address.port()));
     let server = Task::spawn(Arc::clone(&proxy).serve(listener));
 
@@ -64,10 +63,24 @@ pub(super) async fn run(out: &Out, is_attached: bool) -> CliResult<()> {
 
     proxy.shut_down().await;
     folder.remove().await?;
-    drop(cleanup.kill().await);
+    // The folder is gone, so the child has nothing left to do.
+    let _ = cleanup.kill().await;
+
     proxy.enter(Phase::Ended);
-    drop(timeout(CLOSE_TIMEOUT, server).await);
-    result.inspect(|()| out.note(terminal::ENDED))
+    let _ = timeout(CLOSE_TIMEOUT, server).await;
+
+    result?;
+    out.note(terminal::ENDED);
+    Ok(())
+}
+
+/// Claims the folder of the demo. If another demo holds it, shows that demo and returns `None`.
+async fn claim_or_show(out: &Out) -> CliResult<Option<DemoFolder>> {
+    let folder = DemoFolder::claim()?;
+    if folder.is_none() {
+        show_running(out).await?;
+    }
+    Ok(folder)
 }
 
 /// Sets the cluster up, and guides the user. Returns when the user leaves the prompt.
@@ -77,17 +90,19 @@ async fn present(out: &Out, proxy: &Proxy, endpoint: &Endpoint) -> CliResult<()>
 
     let tour = async {
         tour::run(&proxy.cluster, &proxy.steps).await;
+        // The demo keeps running after the tour, until the user leaves.
         pending::<()>().await;
     };
+
     let guide = async {
         let mut steps = proxy.steps.subscribe();
-        let is_ready =
-            |steps: &Vec<Step>| !steps.is_empty() && steps.iter().all(|step| step.action.is_some());
-        // A step that is not ready by then shows the reason.
-        drop(timeout(PATIENCE, steps.wait_for(is_ready)).await);
+        // After the timeout the guide starts anyway, and a step that is not ready shows the reason.
+        let _ = timeout(PATIENCE, steps.wait_for(|steps| are_ready(steps))).await;
+
         proxy.enter(Phase::Running);
         terminal::guide(out, &proxy.cluster.program, endpoint, steps).await;
     };
+
     tokio::select! {
         () = tour => {}
         () = guide => {}
@@ -95,9 +110,14 @@ async fn present(out: &Out, proxy: &Proxy, endpoint: &Endpoint) -> CliResult<()>
     Ok(())
 }
 
+/// Whether every step of the tour offers the user something to do.
+fn are_ready(steps: &[Step]) -> bool {
+    !steps.is_empty() && steps.iter().all(|step| step.action.is_some())
+}
+
 async fn show_running(out: &Out) -> CliResult<()> {
-    let view = folder::client()?.call("demo.get", &Value::Null, MAX_TIMEOUT).await?;
-    let view: DemoView = serde_json::from_value(view).map_err(CliError::malformed)?;
+    let reply = folder::client()?.call("demo.get", &Value::Null, MAX_TIMEOUT).await?;
+    let view: DemoView = serde_json::from_value(reply).map_err(CliError::malformed)?;
     let endpoint = Endpoint::find(&folder::path()).map_err(cannot("read the address"))?;
 
     out.note("the demo is running already");
@@ -105,6 +125,7 @@ async fn show_running(out: &Out) -> CliResult<()> {
     Ok(())
 }
 
+/// Waits until the proxy has had no request for `IDLE_TIMEOUT`.
 async fn idle(proxy: &Proxy) {
     loop {
         let idle_time = proxy.last_request.lock().elapsed();

@@ -1,4 +1,4 @@
-//! Jobs of the demo, which make a modest load.
+//! Jobs of the demo. They count prime numbers, so that the charts have a modest load to show.
 
 use std::time::{Duration, Instant};
 
@@ -28,16 +28,18 @@ pub(super) fn job(cluster: &Cluster) -> Value {
 pub(super) async fn schedule(cluster: &Cluster) -> CliResult<()> {
     let work = json!({ "job": job(cluster) });
     let schedule = json!({ "name": SCHEDULE, "cron": "* * * * *", "work": work });
-    let add_once = || async {
+
+    // An attempt that reported an error may still have added the schedule.
+    retry(PATIENCE, || async {
         if cluster.desk.call::<ListSchedules>(json!({})).await?.is_empty() {
             cluster.desk.call::<AddSchedule>(schedule.clone()).await?;
         }
         Ok(())
-    };
-    retry(PATIENCE, add_once).await?;
+    })
+    .await?;
 
-    // This fails if the first planned run is under way.
-    drop(cluster.desk.call::<RunSchedule>(json!({ "name": SCHEDULE })).await);
+    // This fails if the first planned run is under way, which serves just as well.
+    let _ = cluster.desk.call::<RunSchedule>(json!({ "name": SCHEDULE })).await;
     Ok(())
 }
 
@@ -46,14 +48,22 @@ pub(super) async fn count(out: &Out) {
     let start = Instant::now();
     let mut number: u64 = 1;
     let mut primes: u64 = 0;
+
     while start.elapsed() < RUN_TIME {
         let burst_start = Instant::now();
         while burst_start.elapsed() < BURST {
             number += 1;
-            primes += u64::from((2..=number.isqrt()).all(|factor| !number.is_multiple_of(factor)));
+            if is_prime(number) {
+                primes += 1;
+            }
         }
         sleep(PAUSE).await;
     }
 
     out.line(&format!("There are {primes} prime numbers up to {number}."));
+}
+
+/// Whether `number`, which is at least 2, is prime.
+fn is_prime(number: u64) -> bool {
+    (2..=number.isqrt()).all(|factor| !number.is_multiple_of(factor))
 }

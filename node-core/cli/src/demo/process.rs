@@ -1,5 +1,7 @@
-//! Child processes of the demo. Each holds a pipe from the demo as its standard input, and ends when
-//! that pipe closes, so none outlives a demo that is killed.
+//! Child processes of the demo.
+//!
+//! Each child has a pipe from the demo as its standard input, and ends when that pipe closes. No
+//! child therefore outlives the demo, even if the demo is killed.
 
 use std::{env, io, path::Path, process::Stdio, thread, time::Duration};
 
@@ -21,6 +23,7 @@ pub(super) fn command(program: &Path, role: &str) -> Command {
     let mut command = Command::new(program);
     command.args(["demo", "process", role]);
     command.stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::null());
+
     for (name, _) in env::vars_os() {
         if name.to_string_lossy().starts_with("COVEY_") {
             command.env_remove(name);
@@ -32,15 +35,19 @@ pub(super) fn command(program: &Path, role: &str) -> Command {
     command.process_group(0);
     #[cfg(windows)]
     command.creation_flags(covey_node::base::desktop::CREATE_NO_WINDOW);
+
     command
 }
 
 /// Waits until standard input closes.
 pub(super) async fn parent_ended() {
     let (sender, receiver) = oneshot::channel();
-    // A blocking task would keep the runtime from shutting down.
+
+    // This is a plain thread, because a blocking task would keep the runtime from shutting down.
     thread::spawn(move || sender.send(io::copy(&mut io::stdin(), &mut io::sink())));
-    drop(receiver.await);
+
+    // A read error counts as the end of the input.
+    let _ = receiver.await;
 }
 
 /// Repeats `attempt` until it succeeds; returns its last error after `limit`.
@@ -49,6 +56,7 @@ where
     F: Future<Output = CliResult<T>>,
 {
     let deadline = Instant::now() + limit;
+
     loop {
         let result = attempt().await;
         if result.is_ok() || Instant::now() >= deadline {

@@ -1,5 +1,9 @@
-//! Reverse proxy at the address of the demo. It serves the panel and the commands `demo.*` itself,
-//! also while all computers are off, and passes everything else to the user's computer.
+//! Reverse proxy at the address of the demo.
+//!
+//! The demo runs three nodes, its "computers", which the user can switch off and on. The proxy
+//! gives them a single address that keeps working throughout. It serves the panel and the `demo.*`
+//! commands itself, even while all computers are off, and forwards everything else to the running
+//! computer that currently acts as the user's own.
 
 use std::{net::SocketAddr, sync::Arc};
 
@@ -33,7 +37,7 @@ use super::{
     view::{ComputerView, DemoView, Step, SwitchComputer},
 };
 
-/// Commands that would connect the demo to other computers, or take one of its own away.
+/// Commands that would connect the demo to other computers, or remove one of its computers.
 const REFUSED_COMMANDS: [&str; 15] = [
     "cluster.join",
     "cluster.leave",
@@ -54,6 +58,7 @@ const REFUSED_COMMANDS: [&str; 15] = [
 /// Prefixes of the paths that a node answers. All other paths are files of the panel.
 const NODE_PATHS: [&str; 6] = ["/api/", "/login/", "/mcp", "/metrics", "/oauth/", "/v1/"];
 
+/// Stage in the life of the demo. The demo only ever advances to a later phase.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Phase {
     Starting,
@@ -63,9 +68,11 @@ pub(super) enum Phase {
     Ended,
 }
 
+/// State that all requests to the demo share.
 #[derive(Debug)]
 pub(super) struct Proxy {
     pub(super) cluster: Cluster,
+    /// Current steps of the tour.
     pub(super) steps: watch::Sender<Vec<Step>>,
     phase: watch::Sender<Phase>,
     pub(super) last_request: Mutex<Instant>,
@@ -93,9 +100,10 @@ impl Proxy {
     /// Waits until the demo is in `phase`, or past it.
     pub(super) async fn reached(&self, phase: Phase) {
         // This cannot fail, because `self` has the sender.
-        drop(self.phase.subscribe().wait_for(|current| *current >= phase).await);
+        let _ = self.phase.subscribe().wait_for(|current| *current >= phase).await;
     }
 
+    /// Advances to `phase`, unless the demo is past it already.
     pub(super) fn enter(&self, phase: Phase) {
         self.phase.send_modify(|current| *current = phase.max(*current));
     }
@@ -106,16 +114,20 @@ impl Proxy {
         let routes = Router::new().fallback(route).with_state(Arc::clone(&self));
         let service = routes.into_make_service_with_connect_info::<SocketAddr>();
         let ended = async move { self.reached(Phase::Ended).await };
+
         // The server retries after errors, and never returns one.
-        drop(axum::serve(listener, service).with_graceful_shutdown(ended).await);
+        let _ = axum::serve(listener, service).with_graceful_shutdown(ended).await;
     }
 
     fn view(&self) -> DemoView {
-        let computers = self.cluster.computers();
-        let computers = computers.map(|it| ComputerView { name: it.name.into(), on: it.is_on() });
+        let computers = self
+            .cluster
+            .computers()
+            .map(|computer| ComputerView { name: computer.name.into(), on: computer.is_on() });
         DemoView { computers: computers.to_vec(), steps: self.steps.borrow().clone() }
     }
 
+    /// Answers, refuses or forwards the command `name`, after checking the client's token.
     async fn command(self: Arc<Self>, name: &str, request: Request) -> Response {
         let token = header(&request, &AUTHORIZATION).strip_prefix("Bearer ");
         if !token.is_some_and(|token| self.token.is(token)) {
@@ -132,10 +144,14 @@ impl Proxy {
                 let Some(switch) = self.parse_switch(&body) else {
                     return refusal("The request is invalid.", "Name a computer of the demo.");
                 };
+
                 // A task completes the switch even if the client leaves.
                 let (sender, response) = oneshot::channel();
                 let proxy = Arc::clone(&self);
-                self.tasks.spawn(async move { drop(sender.send(proxy.switch(switch).await)) });
+                self.tasks.spawn(async move {
+                    let _ = sender.send(proxy.switch(switch).await);
+                });
+
                 response.await.map_err(|_ended| ApiError::from(ErrorCode::Stopping)).into_response()
             }
             "demo.end" => {
@@ -151,18 +167,22 @@ impl Proxy {
         }
     }
 
-    /// Parses the arguments of `demo.switch`, or of `node.wake`, whose packets would reach the LAN.
+    /// Parses the arguments of `demo.switch` or `node.wake`. The demo treats `node.wake` as a
+    /// switch, because real wake-up packets would reach the LAN.
     fn parse_switch(&self, body: &[u8]) -> Option<SwitchComputer> {
         let Ok(WakeNode { node }) = serde_json::from_slice::<WakeNode>(body) else {
             return serde_json::from_slice(body).ok();
         };
-        Some(SwitchComputer { computer: self.cluster.with_id(node)?.name.to_owned(), on: true })
+
+        let computer = self.cluster.with_id(node)?;
+        Some(SwitchComputer { computer: computer.name.to_owned(), on: true })
     }
 
     async fn switch(&self, request: SwitchComputer) -> Response {
         let Some(computer) = self.cluster.named(&request.computer) else {
             return refusal("The demo has no such computer.", "Choose desk, attic or studio.");
         };
+
         self.reached(Phase::Running).await;
         let _in_order = self.switching.lock().await;
 
@@ -177,6 +197,7 @@ impl Proxy {
         if !request.on {
             computer.switch_off().await;
         }
+
         Json(()).into_response()
     }
 
@@ -187,8 +208,10 @@ impl Proxy {
         self.cluster.switch_all_off().await;
     }
 
+    /// Passes a request on to the computer that acts as the user's own.
     async fn forward(&self, request: Request) -> Response {
         self.reached(Phase::Running).await;
+
         let is_api = request.uri().path().starts_with("/api/");
         let Some(port) = self.cluster.own().and_then(Computer::port) else {
             let why = "All computers of the demo are off.";
@@ -208,12 +231,14 @@ impl Proxy {
     }
 }
 
+/// Handles every HTTP request to the demo.
 async fn route(
     State(proxy): State<Arc<Proxy>>,
     ConnectInfo(client): ConnectInfo<SocketAddr>,
     request: Request,
 ) -> Response {
     *proxy.last_request.lock() = Instant::now();
+
     // The node serves the host names of agents, and rejects foreign ones.
     if !is_loopback(header(&request, &HOST)) {
         return proxy.forward(request).await;
@@ -226,7 +251,9 @@ async fn route(
     if let Some(nonce) = uri.path().strip_prefix("/api/proof/").and_then(unhex) {
         return proxy.token.proof(&nonce, proxy.port).into_response();
     }
-    // A node checks the user of a login address, but would see only the proxy.
+
+    // A node checks which user opens a login address. Here it would see only the proxy, so the
+    // proxy has to check the user itself.
     if uri.path().starts_with("/login/")
         && cfg!(target_os = "linux")
         && !sockets::is_own_client(client, proxy.port).unwrap_or(false)
@@ -245,10 +272,12 @@ async fn route(
     serve_panel(head.method, uri, head.headers).await
 }
 
+/// Returns the value of a header, or an empty string if it is missing or not text.
 fn header<'r>(request: &'r Request, name: &HeaderName) -> &'r str {
     request.headers().get(name).and_then(|value| value.to_str().ok()).unwrap_or_default()
 }
 
+/// Builds an error response from its cause and the user's next step.
 fn refusal(why: &str, next: &str) -> Response {
     let error = ApiError::from(ErrorCode::Unavailable { reason: why.to_owned() });
     ApiError { why: why.into(), next: next.into(), ..error }.into_response()

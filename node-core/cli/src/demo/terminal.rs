@@ -28,9 +28,11 @@ pub(super) fn introduce(out: &Out, endpoint: &Endpoint, steps: &[Step]) {
          guest book:  {guestbook}\n\n\
          Open the panel in a browser, or use these commands:"
     ));
+
     for (number, step) in (1..).zip(steps) {
         out.line(&describe(number, step));
     }
+
     out.line(
         "\nAlso:  covey demo off NAME, covey demo on NAME   switch a computer\n       \
          covey demo status                         or any other command of Covey\n       \
@@ -60,12 +62,15 @@ pub(super) async fn guide(
     let print_changes = async {
         while steps.changed().await.is_ok() {
             let current = steps.borrow_and_update().clone();
-            for (number, step) in (1..).zip(&current).filter(|(_, step)| !shown.contains(step)) {
-                out.line(&describe(number, step));
+            for (number, step) in (1..).zip(&current) {
+                if !shown.contains(step) {
+                    out.line(&describe(number, step));
+                }
             }
             shown = current;
         }
     };
+
     tokio::select! {
         () = print_changes => {}
         () = prompt(program), if has_prompt => {}
@@ -74,8 +79,11 @@ pub(super) async fn guide(
 
 fn describe(number: u32, step: &Step) -> String {
     let mark = if step.done { " (done)" } else { "" };
-    let command = step.action.as_ref().map(|action| format!("\n     {}", command_line(action)));
-    format!("\n{number}. {}{mark}: {}{}", step.title, step.text, command.unwrap_or_default())
+    let command = match &step.action {
+        Some(action) => format!("\n     {}", command_line(action)),
+        None => String::new(),
+    };
+    format!("\n{number}. {}{mark}: {}{command}", step.title, step.text)
 }
 
 fn command_line(action: &Action) -> String {
@@ -96,26 +104,36 @@ fn command_line(action: &Action) -> String {
 async fn prompt(program: &Path) {
     let program = program.to_owned();
     let (sender, left) = oneshot::channel();
-    // A blocking task would keep the runtime from shutting down.
+
+    // This is a plain thread, because a blocking task would keep the runtime from shutting down.
     thread::spawn(move || {
-        for line in io::stdin().lines().map_while(Result::ok).filter(|it| !it.trim().is_empty()) {
+        for line in io::stdin().lines().map_while(Result::ok) {
+            if line.trim().is_empty() {
+                continue;
+            }
+
             let words = words_of(&line);
-            if matches!(words.as_slice(), [word] if ["end", "exit", "quit"].contains(&word.as_str()))
+            if let [word] = words.as_slice()
+                && matches!(word.as_str(), "end" | "exit" | "quit")
             {
                 break;
             }
+
             // The command prints its own errors.
-            drop(Command::new(&program).arg("demo").args(words).status());
+            let _ = Command::new(&program).arg("demo").args(words).status();
         }
+
         sender.send(())
     });
+
     left.await.unwrap_or_default();
 }
 
 /// Splits a typed line, in which `covey demo` is optional.
 fn words_of(line: &str) -> Vec<String> {
-    let plain_words = || line.split_whitespace().map(str::to_owned).collect();
-    let words = shlex::split(line).unwrap_or_else(plain_words);
+    // A line with an unbalanced quote, such as an apostrophe, is split at whitespace instead.
+    let words =
+        shlex::split(line).unwrap_or_else(|| line.split_whitespace().map(str::to_owned).collect());
     words.into_iter().skip_while(|word| word == "covey" || word == "demo").collect()
 }
 

@@ -1,4 +1,7 @@
-//! Tour of the demo: three steps, each derived from the state of the cluster until it is done.
+//! Guided tour of the demo, in three steps: a failover, a vote and an auction.
+//!
+//! Each step polls the cluster and derives its text from what it finds, until the step is done.
+//! The steps run concurrently, so the user can take them in any order.
 
 use std::time::Duration;
 
@@ -60,16 +63,16 @@ impl Tour<'_> {
         min_computers: usize,
         mut advance: impl AsyncFnMut(&Computer) -> CliResult<Step>,
     ) {
-        let blocked = |text: &str| Step::open(title, text, self.cluster.switch_on_action());
         let mut last_success = Instant::now();
+
         loop {
-            let result = match self.cluster.own() {
-                None => Ok(blocked("All computers are off.")),
-                Some(_) if self.cluster.running().len() < min_computers => {
-                    Ok(blocked("This needs a majority: two of the three computers."))
-                }
-                Some(own) => advance(own).await,
-            };
+            let result =
+                match self.cluster.own() {
+                    None => Ok(self.blocked_step(title, "All computers are off.")),
+                    Some(_) if self.cluster.running().len() < min_computers => Ok(self
+                        .blocked_step(title, "This needs a majority: two of the three computers.")),
+                    Some(own) => advance(own).await,
+                };
 
             match result {
                 Ok(step) if step.done => return self.publish(step),
@@ -78,12 +81,21 @@ impl Tour<'_> {
                     self.publish(step);
                 }
                 Err(_) if last_success.elapsed() < ERROR_DELAY => {}
-                Err(error) => self.publish(blocked(&format!("Trying again: {error}"))),
+                Err(error) => {
+                    self.publish(self.blocked_step(title, &format!("Trying again: {error}")));
+                }
             }
+
             sleep(INTERVAL).await;
         }
     }
 
+    /// Returns a step that cannot advance, and that offers to switch a computer on.
+    fn blocked_step(&self, title: &str, text: &str) -> Step {
+        Step::open(title, text, self.cluster.switch_on_action())
+    }
+
+    /// Replaces the published step that has the same title.
     fn publish(&self, step: Step) {
         self.steps.send_modify(|steps| {
             if let Some(slot) = steps.iter_mut().find(|slot| slot.title == step.title) {

@@ -1,4 +1,7 @@
 //! Second step of the tour: a vote that waits for the user.
+//!
+//! Two built-in agents, the advisers, give their opinion on running more jobs. Their answers are
+//! shown, but only the user's answer counts.
 
 use covey_cluster_logic::sessions::SessionState;
 use covey_node::control::{
@@ -31,13 +34,13 @@ pub(super) async fn start_advisers(cluster: &Cluster) -> CliResult<()> {
         retry(PATIENCE, || cluster.desk.call::<StartAgent>(request.clone())).await?;
     }
 
-    let are_running = || async {
+    retry(PATIENCE, || async {
         if running_advisers(&cluster.desk).await?.len() < ADVISERS.len() {
             return Err(CliError::TimedOut("the agents of the vote did not start".to_owned()));
         }
         Ok(())
-    };
-    retry(PATIENCE, are_running).await
+    })
+    .await
 }
 
 /// Keeps a vote open until the user has answered, and then does what the user has decided.
@@ -49,16 +52,20 @@ pub(super) async fn advance(cluster: &Cluster, own: &Computer) -> CliResult<Step
     let questions = own.call::<ListQuestions>(json!({})).await?;
     let question = questions.into_iter().find(|question| question.session == Some(vote.id));
     if let Some(answer) = question.as_ref().and_then(|question| question.answer.as_ref()) {
-        if answer != "approve" && answer.as_bool() != Some(true) {
+        let is_approved = answer == "approve" || answer.as_bool() == Some(true);
+        if !is_approved {
             return Ok(Step::done(
                 TITLE,
                 "You didn't approve, so no extra jobs were started.",
                 None,
             ));
         }
+
         own.call::<RunJobs>(json!({ "jobs": vec![primes::job(cluster); 3] })).await?;
         return Ok(Step::done(TITLE, "You approved, so three more jobs were started.", None));
     }
+
+    // The vote has ended without the user's answer, so the demo asks again.
     if vote.state != SessionState::Running {
         return open(own).await;
     }
@@ -67,6 +74,7 @@ pub(super) async fn advance(cluster: &Cluster, own: &Computer) -> CliResult<Step
     Ok(Step::open(TITLE, format!("“{SUBJECT}” Agents advise, and you decide."), action))
 }
 
+/// Starts a vote among the user and the advisers that are running.
 async fn open(own: &Computer) -> CliResult<Step> {
     let mut participants = running_advisers(own).await?;
     participants.push("person:anyone".to_owned());
@@ -76,12 +84,18 @@ async fn open(own: &Computer) -> CliResult<Step> {
         "participants": participants,
         "answer_timeout_ms": ANSWER_TIMEOUT_MS,
     });
+
     own.call::<StartSession>(vote).await?;
     Ok(Step::open(TITLE, "The vote begins.", None))
 }
 
 async fn running_advisers(observer: &Computer) -> CliResult<Vec<String>> {
-    let mut agents = observer.call::<ListAgents>(json!({})).await?;
-    agents.retain(|it| it.health == AgentHealth::Healthy && ADVISERS.contains(&it.id.as_str()));
-    Ok(agents.iter().map(|agent| agent.id.to_string()).collect())
+    let agents = observer.call::<ListAgents>(json!({})).await?;
+    let advisers = agents
+        .iter()
+        .filter(|agent| agent.health == AgentHealth::Healthy)
+        .filter(|agent| ADVISERS.contains(&agent.id.as_str()))
+        .map(|agent| agent.id.to_string())
+        .collect();
+    Ok(advisers)
 }

@@ -1,6 +1,6 @@
-//! Implements `covey event append`.
+//! Implements `covey event append`, which adds an application's own events to the event log.
 
-use std::io::Read as _;
+use std::{fs, io};
 
 use covey_node::control::{AppendEvents, NewEvent};
 use covey_types::event::EventClass;
@@ -10,6 +10,7 @@ use crate::{CliError, CliResult, args::AppendArgs, client::Client, out::Out};
 pub(super) async fn append(client: &Client, out: &Out, args: AppendArgs) -> CliResult<()> {
     let class = if args.replicated { EventClass::Replicated } else { EventClass::Local };
     let receipt = client.request(&AppendEvents { events: read_events(args)?, class }).await?;
+
     out.result(&receipt, || {
         let copies = match receipt.copies {
             1 => "on this disk".to_owned(),
@@ -23,29 +24,32 @@ pub(super) async fn append(client: &Client, out: &Out, args: AppendArgs) -> CliR
     Ok(())
 }
 
-/// Returns the event of the arguments, or else the events in the file or on standard input.
+/// Returns the single event that the arguments describe. If they describe none, reads one JSON
+/// event per line from the file or from standard input.
 fn read_events(args: AppendArgs) -> CliResult<Vec<NewEvent>> {
     let AppendArgs { kind, body, correlation, parent, file, .. } = args;
     if let Some(kind) = kind {
-        let usage_error =
-            |error| CliError::Usage(format!("the body is not a JSON object: {error}"));
-        let body = serde_json::from_str(&body).map_err(usage_error)?;
+        let body = serde_json::from_str(&body)
+            .map_err(|error| CliError::Usage(format!("the body is not a JSON object: {error}")))?;
         return Ok(vec![NewEvent { kind, body, correlation, parent }]);
     }
-    let read_error = |source| CliError::Io { what: "read the events", source };
-    let text = match file.filter(|path| path.as_os_str() != "-") {
-        Some(path) => std::fs::read_to_string(path).map_err(read_error)?,
-        None => {
-            let mut text = String::new();
-            std::io::stdin().read_to_string(&mut text).map_err(read_error)?;
-            text
+
+    let input = match file {
+        Some(path) if path.as_os_str() != "-" => fs::read_to_string(path),
+        _ => io::read_to_string(io::stdin()),
+    };
+    let text = input.map_err(|source| CliError::Io { what: "read the events", source })?;
+
+    let mut events = Vec::new();
+    for (number, line) in (1_u32..).zip(text.lines()) {
+        if line.trim().is_empty() {
+            continue;
         }
-    };
-    let lines = text.lines().zip(1..).filter(|(line, _)| !line.trim().is_empty());
-    let parse_event = |(line, number): (&str, u32)| {
-        let usage_error =
-            |error| CliError::Usage(format!("line {number} is not an event: {error}"));
-        serde_json::from_str(line).map_err(usage_error)
-    };
-    lines.map(parse_event).collect()
+
+        let event: NewEvent = serde_json::from_str(line)
+            .map_err(|error| CliError::Usage(format!("line {number} is not an event: {error}")))?;
+        events.push(event);
+    }
+
+    Ok(events)
 }

@@ -1,4 +1,5 @@
-//! Implements `covey event export`.
+//! Implements `covey event export`, which prints all matching events, oldest first, as CSV or as
+//! one JSON object per line.
 
 use covey_node::{
     base::csv,
@@ -26,9 +27,11 @@ pub(super) async fn run(
     let order = Some(EventOrder::Oldest);
     let limit = Some(EventQuery::MAX_LIMIT);
     let mut query = EventQuery { order, limit, ..super::query_from_filter(client, filter).await? };
+
     if format == EventExportFormat::Csv {
         out.text(CSV_HEADER);
     }
+
     while !out.closed() {
         let page = client.request(&query).await?;
         for event in &page.events {
@@ -37,19 +40,27 @@ pub(super) async fn run(
                 EventExportFormat::Csv => out.text(&row(event)),
             }
         }
+
         if page.next.is_none() {
             break;
         }
         query.after = page.next;
     }
+
     Ok(())
 }
 
 /// Formats an event as a CSV row with the columns of [`CSV_HEADER`].
 fn row(event: &EventRecord) -> String {
-    let kind = covey_node::control::to_json(&event.payload);
+    let payload = covey_node::control::to_json(&event.payload);
+    let kind = payload.get("kind").and_then(serde_json::Value::as_str);
+
+    // Only the events of applications have these fields.
     let report = event.report();
-    let text = |value: Option<&str>| value.unwrap_or_default().to_owned();
+    let report_type = report.map(|report| report.kind.as_str());
+    let correlation = report.and_then(|report| report.correlation.as_deref());
+    let parent = report.and_then(|report| report.parent);
+
     let cells = [
         event.origin.to_string(),
         event.seq.to_string(),
@@ -57,14 +68,11 @@ fn row(event: &EventRecord) -> String {
         event.stamp.wall.0.to_string(),
         event.stamp.counter.to_string(),
         event.actor.map(|actor| actor.to_string()).unwrap_or_default(),
-        text(kind.get("kind").and_then(serde_json::Value::as_str)),
-        text(report.map(|report| report.kind.as_str())),
-        text(report.and_then(|report| report.correlation.as_deref())),
-        report
-            .and_then(|report| report.parent)
-            .map(|parent| parent.to_string())
-            .unwrap_or_default(),
-        kind.to_string(),
+        kind.unwrap_or_default().to_owned(),
+        report_type.unwrap_or_default().to_owned(),
+        correlation.unwrap_or_default().to_owned(),
+        parent.map(|parent| parent.to_string()).unwrap_or_default(),
+        payload.to_string(),
     ];
     csv::row(cells)
 }

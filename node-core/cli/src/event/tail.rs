@@ -1,4 +1,7 @@
-//! Implements `covey event tail`.
+//! Implements `covey event tail`, which prints events as they happen.
+//!
+//! By default the command subscribes to the node's live feed. With `--from` it polls from a
+//! position instead, so that a script can resume where it stopped without missing an event.
 
 use std::time::Duration;
 
@@ -11,6 +14,7 @@ use crate::{
     client::{Client, RESPONSE_TIMEOUT},
     node,
     out::Out,
+    text::NodeNameTable,
 };
 
 /// Long-poll timeout of one request for events.
@@ -26,6 +30,7 @@ pub(super) async fn run(client: &Client, out: &Out, args: TailArgs) -> CliResult
 /// Prints every event after a position exactly once.
 async fn follow(client: &Client, out: &Out, mut position: String, once: bool) -> CliResult<()> {
     let mut names = node::names_for(client, out).await?;
+
     while !out.closed() {
         let wait = if once { Duration::ZERO } else { POLL_TIMEOUT };
         let request = FollowEvents {
@@ -34,6 +39,7 @@ async fn follow(client: &Client, out: &Out, mut position: String, once: bool) ->
             wait_ms: u32::try_from(wait.as_millis()).unwrap_or(u32::MAX),
         };
         let page = client.request_within(&request, wait + RESPONSE_TIMEOUT).await?;
+
         for gap in &page.gaps {
             if out.json {
                 out.json_line(&serde_json::json!({ "gap": gap }));
@@ -45,28 +51,28 @@ async fn follow(client: &Client, out: &Out, mut position: String, once: bool) ->
                 ));
             }
         }
+
         for event in &page.events {
             if out.json {
                 out.json_line(event);
-                continue;
+            } else {
+                print_event(client, out, event, &mut names).await?;
             }
-            // The origin may have joined after the names were loaded.
-            if !event.payload.is_cluster_change() && !names.0.contains_key(&event.origin) {
-                names = node::names(client).await?;
-            }
-            out.line(&line(event, &names));
         }
+
         let is_empty = page.events.is_empty() && page.gaps.is_empty();
         position = page.position;
         if out.json && !is_empty {
             out.json_line(&serde_json::json!({ "position": position }));
         }
+
         // A request from `newest` returns only a position, so `--once` needs a second request.
         if once && !page.more && request.position != FollowEvents::NEWEST {
             out.note(&format!("continue with --from {position}"));
             return Ok(());
         }
     }
+
     Ok(())
 }
 
@@ -75,20 +81,37 @@ async fn watch(client: &Client, out: &Out, lines: usize) -> CliResult<()> {
     let mut names = node::names(client).await?;
     let mut feed = client.watch(&Topic::Events).await?;
     let mut is_first_frame = true;
+
     while let Some(rows) = feed.next_rows(out).await? {
+        // The first frame carries past events, of which only the last `lines` are wanted.
         let skipped_rows = if is_first_frame { rows.len().saturating_sub(lines) } else { 0 };
         is_first_frame = false;
+
         for row in rows.into_iter().skip(skipped_rows) {
             if out.json {
                 out.json_line(&row);
-                continue;
+            } else {
+                let event: EventView = serde_json::from_value(row).map_err(CliError::malformed)?;
+                print_event(client, out, &event, &mut names).await?;
             }
-            let event: EventView = serde_json::from_value(row).map_err(CliError::malformed)?;
-            if !event.payload.is_cluster_change() && !names.0.contains_key(&event.origin) {
-                names = node::names(client).await?;
-            }
-            out.line(&line(&event, &names));
         }
     }
+
+    Ok(())
+}
+
+/// Prints an event as text, and first reloads `names` if they lack its origin.
+async fn print_event(
+    client: &Client,
+    out: &Out,
+    event: &EventView,
+    names: &mut NodeNameTable,
+) -> CliResult<()> {
+    // The origin may have joined after the names were loaded.
+    if !event.payload.is_cluster_change() && !names.contains(event.origin) {
+        *names = node::names(client).await?;
+    }
+
+    out.line(&line(event, names));
     Ok(())
 }

@@ -1,5 +1,6 @@
-//! Terminal of the user: its size, its raw mode, and its signals. Systems other than Unix have pipes
-//! alone.
+//! The user's terminal during `covey exec`: its size, its raw mode, and its signals.
+//!
+//! Terminals are supported only on Unix. On other systems, the command always runs with pipes.
 
 #[cfg(not(unix))]
 pub(super) use other::{RawMode, Signals, size};
@@ -17,12 +18,15 @@ mod unix {
         sync::mpsc,
     };
 
-    /// Size for a terminal that reports none, such as a serial line: that of the VT100.
+    /// Size of a VT100, assumed for a terminal that reports no size, such as a serial line.
     const DEFAULT_SIZE: TerminalSize = TerminalSize { columns: 80, rows: 24 };
 
-    /// Mode in which the terminal passes on every key, also Ctrl-C; ends on drop.
+    /// Guard of the mode in which the terminal passes on every key, including Ctrl-C.
     #[derive(Debug)]
-    pub(crate) struct RawMode(Termios);
+    pub(crate) struct RawMode {
+        /// Settings that are restored on drop.
+        previous: Termios,
+    }
 
     /// Signals that end the command, or resize its terminal.
     #[derive(Debug)]
@@ -35,9 +39,15 @@ mod unix {
 
     /// Returns the size of the terminal; `None` unless input and output are terminals.
     pub(crate) fn size() -> Option<TerminalSize> {
-        let size = tcgetwinsize(io::stdout()).ok().filter(|_| io::stdin().is_terminal())?;
-        let size = TerminalSize { columns: size.ws_col, rows: size.ws_row };
-        Some(if size.columns == 0 || size.rows == 0 { DEFAULT_SIZE } else { size })
+        let window = tcgetwinsize(io::stdout()).ok()?;
+        if !io::stdin().is_terminal() {
+            return None;
+        }
+
+        if window.ws_col == 0 || window.ws_row == 0 {
+            return Some(DEFAULT_SIZE);
+        }
+        Some(TerminalSize { columns: window.ws_col, rows: window.ws_row })
     }
 
     impl RawMode {
@@ -46,13 +56,14 @@ mod unix {
             let mut raw = previous.clone();
             raw.make_raw();
             tcsetattr(io::stdin(), OptionalActions::Now, &raw)?;
-            Ok(Self(previous))
+            Ok(Self { previous })
         }
     }
 
     impl Drop for RawMode {
         fn drop(&mut self) {
-            let _closed_already = tcsetattr(io::stdin(), OptionalActions::Now, &self.0);
+            // The terminal may be closed already, and then there is nothing to restore.
+            let _ = tcsetattr(io::stdin(), OptionalActions::Now, &self.previous);
         }
     }
 
@@ -75,12 +86,17 @@ mod unix {
             let Self { mut hangup, mut interrupt, mut terminate, mut resize } = self;
             let forward_sizes = async {
                 while resize.recv().await.is_some() {
-                    if let Some((input, size)) = terminal.zip(size()) {
-                        drop(input.send(Ok(ExecInput::Resize(size))).await);
+                    if let Some(input) = terminal
+                        && let Some(size) = size()
+                    {
+                        // The queue closes only when the command ends.
+                        let _ = input.send(Ok(ExecInput::Resize(size))).await;
                     }
                 }
                 std::future::pending::<u8>().await
             };
+
+            // Shells report 128 plus the number of the signal.
             tokio::select! {
                 _ = hangup.recv() => 129,
                 _ = interrupt.recv() => 130,

@@ -1,4 +1,8 @@
 //! Implements `covey adopt` and `covey release`.
+//!
+//! A stack is a set of containers that a compose file describes. Adoption takes over a stack that
+//! Docker Compose has run, together with its data, and makes it an agent. A release hands the
+//! stack back to Compose. Both commands show their plan first, and ask for consent.
 
 use std::{
     collections::BTreeMap,
@@ -24,6 +28,7 @@ use crate::{
     client::{Client, MAX_TIMEOUT},
     data::tables::size,
     out::{Out, table},
+    text::NodeNameTable,
 };
 
 /// Interval at which the progress is read; most steps take about a second.
@@ -40,6 +45,7 @@ const HABITS: [&str; 4] = [
 /// Lists the stacks of Compose, or adopts one after consent.
 pub(crate) async fn adopt(client: &Client, out: &Out, args: &AdoptArgs) -> CliResult<()> {
     let Some(stack) = &args.stack else { return list(client, out).await };
+
     let preview = read_plan(client, stack, args).await?;
     let (Some(plan), Some(comparison)) = (preview.plan, preview.comparison) else {
         let cause = preview.error.map(|error| error.message).unwrap_or_default();
@@ -48,6 +54,7 @@ pub(crate) async fn adopt(client: &Client, out: &Out, args: &AdoptArgs) -> CliRe
              variables are taken from your shell"
         )));
     };
+
     let adopted = plan.agents.iter().find(|agent| agent.adoption.is_some());
     let Some(name) = adopted.map(|agent| agent.spec.name.clone()) else {
         return Err(CliError::Failed(format!(
@@ -74,33 +81,43 @@ pub(crate) async fn adopt(client: &Client, out: &Out, args: &AdoptArgs) -> CliRe
 async fn list(client: &Client, out: &Out) -> CliResult<()> {
     let found = client.request(&ListFoundStacks {}).await?;
     let names = crate::node::names(client).await?;
-    let row = |stack: &FoundStack| {
-        let state = match (stack.running, stack.containers) {
-            (_, 0) => "only volumes".to_owned(),
-            (0, _) => "stopped".to_owned(),
-            (running, all) => format!("{running} of {all} running"),
-        };
-        let file = stack.file.as_deref().unwrap_or("-").to_owned();
-        vec![stack.name.clone(), names.of(stack.node), state, file]
-    };
+    let rows: Vec<_> = found.stacks.iter().map(|stack| stack_row(stack, &names)).collect();
 
-    let rows: Vec<_> = found.stacks.iter().map(row).collect();
     if rows.is_empty() {
         out.result(&found, || "No stack of Docker Compose was found.".to_owned());
     } else {
         out.result(&found, || table(&["STACK", "COMPUTER", "CONTAINERS", "FILE"], &rows));
         out.note("to adopt one, run `covey adopt STACK` on its computer");
     }
+
     if let Some(error) = &found.error {
         out.note(error);
     }
     Ok(())
 }
 
-/// Asks for the plan until this user can supply no further file or variable that the node lacks.
+fn stack_row(stack: &FoundStack, names: &NodeNameTable) -> Vec<String> {
+    let state = match (stack.running, stack.containers) {
+        (_, 0) => "only volumes".to_owned(),
+        (0, _) => "stopped".to_owned(),
+        (running, all) => format!("{running} of {all} running"),
+    };
+    let file = stack.file.as_deref().unwrap_or("-").to_owned();
+
+    vec![stack.name.clone(), names.of(stack.node), state, file]
+}
+
+/// Asks the node for the plan of an adoption.
+///
+/// The node lacks the variables of the user's shell, and may be unable to read the user's files.
+/// The request is therefore repeated with whatever was missing, until there is nothing to add.
 async fn read_plan(client: &Client, stack: &str, args: &AdoptArgs) -> CliResult<ImportPreview> {
-    let file = args.file.as_deref().map(path::absolute).transpose();
-    let file = file.map_err(|source| CliError::Io { what: "find the compose file", source })?;
+    let file = args
+        .file
+        .as_deref()
+        .map(path::absolute)
+        .transpose()
+        .map_err(|source| CliError::Io { what: "find the compose file", source })?;
     let mut request = PlanImport {
         path: file.map(|file| file.display().to_string()).unwrap_or_default(),
         stack: Some(stack.to_owned()),
@@ -114,11 +131,17 @@ async fn read_plan(client: &Client, stack: &str, args: &AdoptArgs) -> CliResult<
         let sent = request.clone();
 
         let mut unset = preview.plan.as_ref().map(unset_variables).unwrap_or_default();
-        unset.extend(preview.error.iter().flat_map(|error| error.variables.clone()));
-        for (name, value) in unset.iter().filter_map(|name| Some((name, env::var(name).ok()?))) {
-            request.variables.get_or_insert_default().insert(name.clone(), value);
+        if let Some(error) = &preview.error {
+            unset.extend(error.variables.clone());
         }
-        if let Some(path) = preview.error.as_ref().and_then(|error| error.unreadable.as_ref())
+        for name in unset {
+            if let Ok(value) = env::var(&name) {
+                request.variables.get_or_insert_default().insert(name, value);
+            }
+        }
+
+        if let Some(error) = &preview.error
+            && let Some(path) = &error.unreadable
             && path.is_file()
             && let Ok(text) = fs::read_to_string(path)
         {
@@ -132,22 +155,25 @@ async fn read_plan(client: &Client, stack: &str, args: &AdoptArgs) -> CliResult<
 }
 
 fn unset_variables(plan: &ImportPlan) -> Vec<String> {
-    let needs = plan.notes.0.iter().filter_map(|note| note.need.clone());
-    needs
-        .filter_map(|it| if let ImportNeed::Variable { name } = it { Some(name) } else { None })
-        .collect()
+    let mut names = Vec::new();
+    for note in &plan.notes.0 {
+        if let Some(ImportNeed::Variable { name }) = &note.need {
+            names.push(name.clone());
+        }
+    }
+    names
 }
 
-/// Describes the adoption of a planned stack; `None` if it is none.
+/// Describes the adoption of a planned stack; returns `None` if `agent` is not being adopted.
 pub(super) fn describe(agent: &ImportedAgent) -> Option<String> {
-    let (name, adoption) = (&agent.spec.name, agent.adoption.as_ref()?);
-    let mut lines = vec![format!("Adoption of {name}:")];
-    lines.push(if adoption.is_running {
+    let adoption = agent.adoption.as_ref()?;
+    let procedure = if adoption.is_running {
         "  Covey takes a snapshot, and then restarts the stack once, on the same images and files."
-            .to_owned()
     } else {
-        "  The stack does not run now. Covey starts it on its existing data.".to_owned()
-    });
+        "  The stack does not run now. Covey starts it on its existing data."
+    };
+
+    let mut lines = vec![format!("Adoption of {}:", agent.spec.name), procedure.to_owned()];
     lines.extend(HABITS.map(|sentence| format!("  {sentence}")));
     lines.extend(adoption.differences.iter().map(|sentence| format!("  {sentence}")));
 
@@ -161,6 +187,7 @@ pub(super) fn describe(agent: &ImportedAgent) -> Option<String> {
             lines.push(format!("    and {} more", files.total - files.paths.len()));
         }
     }
+
     Some(lines.join("\n"))
 }
 
@@ -169,7 +196,8 @@ pub(crate) async fn release(client: &Client, out: &Out, args: &ReleaseArgs) -> C
     let name = &args.name;
     let preview =
         client.request_within(&PreviewRelease { name: name.clone() }, MAX_TIMEOUT).await?;
-    if args.consent.plan || !out.json && preview.obstacles.is_empty() {
+
+    if args.consent.plan || (!out.json && preview.obstacles.is_empty()) {
         out.result(&preview, || describe_release(args, &preview));
     }
     if !may_proceed(out, &args.consent, &preview.obstacles, &format!("Release {name}?"))? {
@@ -178,8 +206,9 @@ pub(crate) async fn release(client: &Client, out: &Out, args: &ReleaseArgs) -> C
 
     let write_files = !args.keep_files && !preview.diffs.is_empty();
     let request = ReleaseStack { name: name.clone(), write_files };
-    let outcome = client.request_within(&request, MAX_TIMEOUT);
-    if let Some(error) = with_progress(client, out, &[name], outcome).await?.error {
+    let work = client.request_within(&request, MAX_TIMEOUT);
+    let outcome = with_progress(client, out, &[name], work).await?;
+    if let Some(error) = outcome.error {
         return Err(CliError::Failed(error));
     }
 
@@ -200,16 +229,18 @@ fn describe_release(args: &ReleaseArgs, preview: &ReleasePreview) -> String {
     lines.extend(preview.notes.iter().cloned());
 
     if !preview.diffs.is_empty() {
-        lines.push(String::from(if args.keep_files {
+        let heading = if args.keep_files {
             "Your files will lack these changes, so Compose may run old software on newer data:"
         } else {
             "Your files get these changes, with a backup of each, unless you add `--keep-files`:"
-        }));
+        };
+        lines.push(heading.to_owned());
         lines.extend(text::diff_lines(&preview.diffs).iter().map(|line| format!("  {line}")));
     }
     if args.consent.plan {
         lines.extend(preview.obstacles.iter().map(|text| format!("Cannot be released: {text}")));
     }
+
     lines.join("\n")
 }
 
@@ -246,21 +277,28 @@ pub(super) async fn with_progress<T>(
     work: impl Future<Output = T>,
 ) -> T {
     let report = async {
+        // Last printed position of each stack, so that no line is repeated.
         let mut shown = BTreeMap::new();
         loop {
             sleep(PROGRESS_INTERVAL).await;
-            let all = client.request(&GetStackProgress {}).await.unwrap_or_default();
+            // Progress is only informative, so a failed request must not end the work.
+            let reports = client.request(&GetStackProgress {}).await.unwrap_or_default();
 
-            for progress in all.iter().filter(|progress| stacks.contains(&&progress.name)) {
+            for progress in reports.iter().filter(|progress| stacks.contains(&&progress.name)) {
                 let tenths = progress.bytes.and_then(|(done, all)| (done * 10).checked_div(all));
                 let position = (progress.step, tenths);
-                if shown.insert(progress.name.clone(), position) != Some(position) {
-                    let amount = |(done, all)| format!(": {} of {}", size(done), size(all));
-                    let amount = progress.bytes.map(amount).unwrap_or_default();
-                    out.note(&format!("{}{amount} ...", progress.text));
-                    if tenths == Some(0) {
-                        out.note(&format!("to cancel, run `covey stack cancel {}`", progress.name));
-                    }
+                let previous = shown.insert(progress.name.clone(), position);
+                if previous == Some(position) {
+                    continue;
+                }
+
+                let amount = match progress.bytes {
+                    Some((done, all)) => format!(": {} of {}", size(done), size(all)),
+                    None => String::new(),
+                };
+                out.note(&format!("{}{amount} ...", progress.text));
+                if tenths == Some(0) {
+                    out.note(&format!("to cancel, run `covey stack cancel {}`", progress.name));
                 }
             }
         }

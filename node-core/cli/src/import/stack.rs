@@ -1,4 +1,8 @@
 //! Implements the commands that print, edit and compare the compose text of a stack.
+//!
+//! A stack is an agent made of containers. The cluster stores its compose text, which can come to
+//! differ from the user's original file. A change to the text is sent as a *draft*: the node turns
+//! the draft into a plan, and applies it after the user has seen the plan and agreed.
 
 use std::{
     env, fs,
@@ -37,6 +41,7 @@ struct StackChange<'a> {
 /// Executes a command about the text of a stack.
 pub(crate) async fn run(client: &Client, out: &Out, verb: StackTextVerb) -> CliResult<()> {
     let change = |name, yes| StackChange { client, out, name, yes };
+
     match verb {
         StackTextVerb::Cat { text, number } => print(client, out, text, number).await,
         StackTextVerb::Edit { text, reset, yes } => {
@@ -46,20 +51,7 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: StackTextVerb) -> CliR
         StackTextVerb::Env { text, set, unset, yes } => {
             change(text.stack, yes).variables(text.file.as_deref(), &set, &unset).await
         }
-        StackTextVerb::Diff { stack: name, number } => {
-            let diffs = match number {
-                Some(from) => {
-                    client.request(&CompareStackVersions { name, from, to: None }).await?
-                }
-                None => client.request(&CompareStackFile { name }).await?,
-            };
-            let lines = text::diff_lines(&diffs).join("\n");
-            out.result(
-                &diffs,
-                || if lines.is_empty() { "no differences".to_owned() } else { lines },
-            );
-            Ok(())
-        }
+        StackTextVerb::Diff { stack, number } => diff(client, out, stack, number).await,
         StackTextVerb::Load(FileTransfer { stack, yes }) => {
             let draft = StackDraft { base: DraftBase::File, ..StackDraft::default() };
             change(stack, yes).apply(draft).await
@@ -78,6 +70,19 @@ pub(crate) async fn run(client: &Client, out: &Out, verb: StackTextVerb) -> CliR
     }
 }
 
+/// Compares the stored text with an earlier `version`, or else with the user's file.
+async fn diff(client: &Client, out: &Out, name: Name, version: Option<u32>) -> CliResult<()> {
+    let diffs = match version {
+        Some(from) => client.request(&CompareStackVersions { name, from, to: None }).await?,
+        None => client.request(&CompareStackFile { name }).await?,
+    };
+
+    let lines = text::diff_lines(&diffs).join("\n");
+    out.result(&diffs, || if lines.is_empty() { "no differences".to_owned() } else { lines });
+    Ok(())
+}
+
+/// Prints one compose file of a stack, with notes on what that file does not show.
 async fn print(
     client: &Client,
     out: &Out,
@@ -111,6 +116,7 @@ impl StackChange<'_> {
         let failed = |error: io::Error| CliError::Failed(format!("cannot edit the text: {error}"));
         let stored = self.read().await?;
         let file = select(&stored, file)?;
+
         let copy = tempfile::Builder::new().prefix("covey-").suffix(".yaml").tempfile();
         let path = copy.map_err(failed)?.into_temp_path();
         fs::write(&path, &file.text).map_err(failed)?;
@@ -124,7 +130,10 @@ impl StackChange<'_> {
             };
 
             let may_ask = !self.yes && !self.out.json && io::stdin().is_terminal();
-            if !(may_ask && self.out.confirm(&format!("{error}\nEdit the text again?"))) {
+            let edits_again =
+                may_ask && self.out.confirm(&format!("{error}\nEdit the text again?"));
+            if !edits_again {
+                // Keep the temporary file, so that the user's edits are not lost.
                 let kept = path.keep().map_err(|error| failed(error.error))?;
                 self.out.note(&format!("your text is in {}", kept.display()));
                 return Err(error);
@@ -141,27 +150,27 @@ impl StackChange<'_> {
     ) -> CliResult<()> {
         let StackText { revision, variables: mut stored, .. } = self.read().await?;
         stored.retain(|variable| file.is_none_or(|file| variable.file == file));
+
         if set.is_empty() && unset.is_empty() {
-            let rows = stored.iter().cloned().map(|StackVariable { file, name, value }| {
-                vec![file, name, value.unwrap_or_else(|| "(hidden)".to_owned())]
-            });
-            let rows: Vec<_> = rows.collect();
+            let mut rows = Vec::new();
+            for variable in &stored {
+                let value = variable.value.as_deref().unwrap_or("(hidden)");
+                rows.push(vec![variable.file.clone(), variable.name.clone(), value.to_owned()]);
+            }
             self.out.result(&stored, || table(&["FILE", "NAME", "VALUE"], &rows));
             return Ok(());
         }
 
+        // A variable that exists already stays in its file.
         let variable = |name: &str, value| {
             let known = stored.iter().find(|variable| variable.name == name);
             let file = known.map(|variable| variable.file.as_str()).or(file).unwrap_or_default();
             StackVariable { file: file.to_owned(), name: name.to_owned(), value }
         };
+
         let mut variables: Vec<_> = unset.iter().map(|name| variable(name, None)).collect();
         for entry in set {
-            let stated = entry.split_once('=').map(|(name, value)| (name, value.to_owned()));
-            let Some((name, value)) = stated.or_else(|| Some((entry, env::var(entry).ok()?)))
-            else {
-                return Err(CliError::Usage(format!("{entry} is not set; write {entry}=VALUE")));
-            };
+            let (name, value) = parse_assignment(entry)?;
             variables.push(variable(name, Some(value)));
         }
 
@@ -174,8 +183,10 @@ impl StackChange<'_> {
         let request = PlanStack { name: self.name.clone(), draft };
         let preview = self.client.request_within(&request, MAX_TIMEOUT).await?;
         let (Some(mut plan), Some(comparison)) = (preview.plan, preview.comparison) else {
-            return Err(CliError::Failed(preview.error.map(|it| it.message).unwrap_or_default()));
+            let message = preview.error.map(|error| error.message).unwrap_or_default();
+            return Err(CliError::Failed(message));
         };
+
         if comparison.steps.iter().all(|step| step.action == ImportAction::Keep) {
             self.out.done("nothing to change");
             return Ok(());
@@ -184,11 +195,15 @@ impl StackChange<'_> {
             return Err(CliError::Failed(comparison.obstacles.join("; ")));
         }
 
-        // These commands have no option for the class of a mount.
-        plan.agents.iter_mut().flat_map(|it| &mut it.mounts).for_each(|it| it.choices.clear());
-        if !self
-            .confirm(&text::describe_comparison(&plan, &comparison, false), "Apply this plan?")?
-        {
+        // These commands have no option to choose the class of a mount, so the plan offers none.
+        for agent in &mut plan.agents {
+            for mount in &mut agent.mounts {
+                mount.choices.clear();
+            }
+        }
+
+        let description = text::describe_comparison(&plan, &comparison, false);
+        if !self.confirm(&description, "Apply this plan?")? {
             return Ok(());
         }
 
@@ -196,10 +211,14 @@ impl StackChange<'_> {
         let request = ApplyStack { name, draft, replace: None, remove: None };
         let outcomes = self.client.request_within(&request, MAX_TIMEOUT).await?;
         self.out.result(&outcomes, || text::describe_outcomes(&outcomes));
-        let failure = outcomes.into_iter().find_map(|outcome| outcome.error);
-        failure.map_or(Ok(()), |error| Err(CliError::Failed(error)))
+
+        match outcomes.into_iter().find_map(|outcome| outcome.error) {
+            Some(error) => Err(CliError::Failed(error)),
+            None => Ok(()),
+        }
     }
 
+    /// Overwrites the user's files with the stored text, after consent.
     async fn save(&self) -> CliResult<()> {
         let seen = self.client.request(&CompareStackFile { name: self.name.clone() }).await?;
         let description = format!(
@@ -232,9 +251,26 @@ impl StackChange<'_> {
     }
 }
 
+/// Parses `NAME=VALUE`. A bare `NAME` takes its value from the environment.
+fn parse_assignment(entry: &str) -> CliResult<(&str, String)> {
+    if let Some((name, value)) = entry.split_once('=') {
+        return Ok((name, value.to_owned()));
+    }
+
+    match env::var(entry) {
+        Ok(value) => Ok((entry, value)),
+        Err(_) => Err(CliError::Usage(format!("{entry} is not set; write {entry}=VALUE"))),
+    }
+}
+
 /// Returns the compose file of this name, or else the first one.
 fn select<'a>(stored: &'a StackText, name: Option<&str>) -> CliResult<&'a StackFile> {
-    stored.files.iter().find(|file| name.is_none_or(|name| file.name == name)).ok_or_else(|| {
+    let selected = match name {
+        Some(name) => stored.files.iter().find(|file| file.name == name),
+        None => stored.files.first(),
+    };
+
+    selected.ok_or_else(|| {
         let names: Vec<&str> = stored.files.iter().map(|file| file.name.as_str()).collect();
         CliError::Usage(format!("the compose files of this stack are {}", names.join(", ")))
     })

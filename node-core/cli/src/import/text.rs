@@ -1,4 +1,7 @@
-//! Plan of an import as text.
+//! Formats the plan of an import, which the user reads before agreeing to it.
+//!
+//! The text lists the agents and schedules, what they get access to, and how the cluster would
+//! change. It quotes an imported file that may be untrusted, so control characters are replaced.
 
 use std::collections::BTreeSet;
 
@@ -21,21 +24,28 @@ pub(super) fn describe_comparison(
     prune: bool,
 ) -> String {
     let mut parts = vec![describe(plan)];
+
     let steps: Vec<String> =
         comparison.steps.iter().flat_map(|step| step_lines(step, prune)).collect();
     if !steps.is_empty() {
         parts.push(format!("In the cluster:\n{}", steps.join("\n")));
     }
-    let secrets =
-        comparison.missing_secrets.iter().map(|name| format!("the secret {name} is not set"));
-    let obstacles = comparison.obstacles.iter().cloned().chain(secrets);
-    let obstacles: Vec<String> = obstacles.map(|text| format!("  {}", clean(&text))).collect();
+
+    let mut obstacles = Vec::new();
+    for obstacle in &comparison.obstacles {
+        obstacles.push(format!("  {}", clean(obstacle)));
+    }
+    for name in &comparison.missing_secrets {
+        obstacles.push(clean(&format!("  the secret {name} is not set")));
+    }
     if !obstacles.is_empty() {
         parts.push(format!("Cannot be applied:\n{}", obstacles.join("\n")));
     }
+
     parts.join("\n\n")
 }
 
+/// Describes the action of a step, with its details indented below.
 fn step_lines(step: &ImportStep, prune: bool) -> Vec<String> {
     let action = match step.action {
         ImportAction::Add => "new",
@@ -51,18 +61,21 @@ fn step_lines(step: &ImportStep, prune: bool) -> Vec<String> {
         ImportAction::Remove => "is removed",
     };
 
-    let mut details = Vec::from_iter(step.question.clone());
+    let mut details = Vec::new();
+    if let Some(question) = &step.question {
+        details.push(question.clone());
+    }
     details.extend(diff_lines(&step.diffs));
     if !step.diffs.is_empty() && !step.changes.is_empty() {
         details.push("This also changes:".to_owned());
     }
     details.extend(step.changes.iter().map(ToString::to_string));
 
-    let details = details.iter().map(|line| format!("    {}", clean(line)));
-    [format!("  {}: {action}", label(step.subject, &step.name))]
-        .into_iter()
-        .chain(details)
-        .collect()
+    let mut lines = vec![format!("  {}: {action}", label(step.subject, &step.name))];
+    for detail in &details {
+        lines.push(format!("    {}", clean(detail)));
+    }
+    lines
 }
 
 /// Returns the changed lines of files, each group under the name of its file.
@@ -79,7 +92,12 @@ pub(super) fn diff_lines(diffs: &[FileDiff]) -> Vec<String> {
 
 /// Describes the steps that were taken.
 pub(super) fn describe_outcomes(outcomes: &[ImportOutcome]) -> String {
-    let line = |outcome: &ImportOutcome| {
+    if outcomes.is_empty() {
+        return "nothing to change".to_owned();
+    }
+
+    let mut lines = Vec::new();
+    for outcome in outcomes {
         let result = match outcome.action {
             _ if outcome.error.is_some() => "failed",
             ImportAction::Add => "added",
@@ -87,10 +105,10 @@ pub(super) fn describe_outcomes(outcomes: &[ImportOutcome]) -> String {
             ImportAction::Keep => "unchanged",
             ImportAction::Remove => "removed",
         };
-        format!("{}: {result}", label(outcome.subject, &outcome.name))
-    };
-    let lines: Vec<String> = outcomes.iter().map(line).collect();
-    if lines.is_empty() { "nothing to change".to_owned() } else { lines.join("\n") }
+        lines.push(format!("{}: {result}", label(outcome.subject, &outcome.name)));
+    }
+
+    lines.join("\n")
 }
 
 fn label(subject: ImportSubject, name: &Name) -> String {
@@ -104,20 +122,17 @@ fn label(subject: ImportSubject, name: &Name) -> String {
 pub(super) fn describe(plan: &ImportPlan) -> String {
     let rows: Vec<_> = plan.agents.iter().flat_map(agent_rows).collect();
     let mut parts = vec![table(&["SERVICE", "AGENT", "RUNS", "ADDRESS"], &rows)];
-    let schedules = plan.schedules.iter().map(|schedule| {
-        let command = schedule.job.as_ref().map(|job| job.command.join(" "));
-        let work = command.or_else(|| Some(schedule.task.as_ref()?.method.clone()));
-        vec![schedule.name.to_string(), schedule.cron.clone(), work.unwrap_or_default()]
-    });
     if !plan.schedules.is_empty() {
-        parts.push(table(&["SCHEDULE", "CRON", "RUNS"], &schedules.collect::<Vec<_>>()));
+        parts.push(schedule_table(plan));
     }
     parts.extend(plan.agents.iter().filter_map(super::adopt::describe));
     parts.extend(plan.agents.iter().filter_map(crate::data::mounts::plan_text));
+
     let access: Vec<String> = plan.agents.iter().flat_map(access_lines).collect();
     if !access.is_empty() {
         parts.push(format!("Gets access to:\n{}", access.join("\n")));
     }
+
     for (kind, title) in [
         (ImportNoteKind::LeftOut, "Left out"),
         (ImportNoteKind::ToDo, "To do before the start"),
@@ -130,27 +145,35 @@ pub(super) fn describe(plan: &ImportPlan) -> String {
             parts.push(format!("{title}:\n{}", lines.join("\n")));
         }
     }
+
     let supported_keys: BTreeSet<&str> =
         plan.agents.iter().flat_map(|agent| &agent.taken_over).map(String::as_str).collect();
     if !supported_keys.is_empty() {
         let supported_keys: Vec<&str> = supported_keys.into_iter().collect();
         parts.push(format!("Taken over: {}", supported_keys.join(", ")));
     }
+
     parts.join("\n\n")
+}
+
+fn schedule_table(plan: &ImportPlan) -> String {
+    let mut rows = Vec::new();
+    for schedule in &plan.schedules {
+        let work = match (&schedule.job, &schedule.task) {
+            (Some(job), _) => job.command.join(" "),
+            (None, Some(task)) => task.method.clone(),
+            (None, None) => String::new(),
+        };
+        rows.push(vec![schedule.name.to_string(), schedule.cron.clone(), work]);
+    }
+
+    table(&["SCHEDULE", "CRON", "RUNS"], &rows)
 }
 
 /// Returns the row of an agent, or a row for each service of a project.
 fn agent_rows(agent: &ImportedAgent) -> Vec<Vec<String>> {
     let spec = &agent.spec;
-    let replicas = if spec.replicas > 1 { format!(" ({})", spec.replicas) } else { String::new() };
-    let row = |service: &str, workload: String, ports: Vec<&Port>| {
-        vec![
-            service.to_owned(),
-            format!("{}{replicas}", spec.name),
-            workload,
-            addresses(spec, &ports),
-        ]
-    };
+
     let workload = match &spec.runtime {
         Runtime::Program(program) => match &*program.command {
             [shell, option, line] if shell == "sh" && option == "-c" => line.clone(),
@@ -159,23 +182,38 @@ fn agent_rows(agent: &ImportedAgent) -> Vec<Vec<String>> {
         Runtime::Builtin { .. } => "-".to_owned(),
         Runtime::Endpoint { port, url } => url.clone().unwrap_or_else(|| format!("port {port}")),
         Runtime::Project(project) => {
-            let rows = project.services.iter().map(|(name, service)| {
-                let is_own = |port: &&Port| service.ports.iter().any(|link| link.name == port.name);
-                row(name, service.image.clone(), spec.ports.iter().filter(is_own).collect())
-            });
-            return rows.collect();
+            let mut rows = Vec::new();
+            for (name, service) in &project.services {
+                let ports: Vec<&Port> = spec
+                    .ports
+                    .iter()
+                    .filter(|port| service.ports.iter().any(|link| link.name == port.name))
+                    .collect();
+                rows.push(service_row(spec, name, service.image.clone(), &ports));
+            }
+            return rows;
         }
     };
-    vec![row(&agent.service, workload, spec.ports.iter().collect())]
+
+    let ports: Vec<&Port> = spec.ports.iter().collect();
+    vec![service_row(spec, &agent.service, workload, &ports)]
+}
+
+fn service_row(spec: &AgentSpec, service: &str, workload: String, ports: &[&Port]) -> Vec<String> {
+    let replicas = if spec.replicas > 1 { format!(" ({})", spec.replicas) } else { String::new() };
+    vec![service.to_owned(), format!("{}{replicas}", spec.name), workload, addresses(spec, ports)]
 }
 
 fn access_lines(agent: &ImportedAgent) -> Vec<String> {
-    let line = |access| format!("  {}: {}", clean(&agent.service), clean(&access_text(access)));
-    agent.access.iter().map(line).collect()
+    let service = clean(&agent.service);
+    agent
+        .access
+        .iter()
+        .map(|access| format!("  {service}: {}", clean(&access_text(access))))
+        .collect()
 }
 
 fn access_text(access: &ImportAccess) -> String {
-    let mode = |is_writable: bool| if is_writable { "reads and writes" } else { "reads" };
     match access {
         ImportAccess::UserFiles => "all files of the user that runs Covey".to_owned(),
         ImportAccess::Path { path, is_writable } => format!("{} {path}", mode(*is_writable)),
@@ -190,11 +228,17 @@ fn access_text(access: &ImportAccess) -> String {
         ImportAccess::Privilege { name } => name.clone(),
         ImportAccess::Secret { name } => format!("the secret {name}"),
         ImportAccess::Variable { name, source, is_secret } => {
-            let source = source.as_ref().map(|source| format!(" from {source}"));
             let storage = if *is_secret { "as a secret" } else { "which every member can read" };
-            format!("{name}{}, {storage}", source.unwrap_or_default())
+            match source {
+                Some(source) => format!("{name} from {source}, {storage}"),
+                None => format!("{name}, {storage}"),
+            }
         }
     }
+}
+
+fn mode(is_writable: bool) -> &'static str {
+    if is_writable { "reads and writes" } else { "reads" }
 }
 
 fn note_line(note: &ImportNote) -> String {
@@ -209,9 +253,15 @@ fn note_line(note: &ImportNote) -> String {
 
 /// Returns the addresses of an agent's `ports`, on the computer that runs it.
 fn addresses(spec: &AgentSpec, ports: &[&Port]) -> String {
-    let http = ports.iter().any(|port| port.protocol.is_http()).then(|| http_address(&spec.name));
-    let numbers = ports.iter().filter_map(|port| port.published.or(port.tcp_number()));
-    let address_list: Vec<String> =
-        http.into_iter().chain(numbers.map(|number| format!("localhost:{number}"))).collect();
+    let mut address_list = Vec::new();
+    if ports.iter().any(|port| port.protocol.is_http()) {
+        address_list.push(http_address(&spec.name));
+    }
+    for port in ports {
+        if let Some(number) = port.published.or(port.tcp_number()) {
+            address_list.push(format!("localhost:{number}"));
+        }
+    }
+
     if address_list.is_empty() { "-".to_owned() } else { address_list.join(", ") }
 }

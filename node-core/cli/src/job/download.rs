@@ -22,20 +22,27 @@ pub(super) async fn fetch(
 ) -> CliResult<()> {
     let Some(result) = &view.result else { return Ok(()) };
     let Some(id) = result.fetched else { return Ok(()) };
+
     let write_error = |source| CliError::Io { what: "write the files", source };
     let job = view.job;
     let exit = result.exit;
+    let folders: BTreeSet<_> = patterns.iter().map(|pattern| &pattern.folder).collect();
+
     let mut conflicts = Vec::new();
-    for folder in patterns.iter().map(|pattern| &pattern.folder).collect::<BTreeSet<_>>() {
+    for folder in folders {
+        // Staging inside the target folder keeps the final move on one file system.
         let staging_folder = tempfile::tempdir_in(folder).map_err(write_error)?;
         client.fetch_files(&format!("content/tree/{id}"), staging_folder.path()).await?;
+
         let downloads = downloads.clone();
         let patterns = patterns.to_vec();
         let folder = folder.clone();
         let move_task = spawn_blocking(move || {
             downloads.deliver(job, exit, staging_folder.path(), &folder, &patterns)
         });
-        conflicts.extend(move_task.await.map_err(io::Error::other).flatten().map_err(write_error)?);
+        let delivery = move_task.await.map_err(io::Error::other).flatten();
+        conflicts.extend(delivery.map_err(write_error)?);
     }
+
     if conflicts.is_empty() { Ok(()) } else { Err(CliError::Failed(conflicts.join("\n"))) }
 }

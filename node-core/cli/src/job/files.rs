@@ -27,6 +27,7 @@ pub(crate) async fn send(client: &Client, paths: Vec<PathBuf>) -> CliResult<Opti
     if paths.is_empty() {
         return Ok(None);
     }
+
     check_paths(&paths)?;
     let upload = client.store_files(move |archive| pack(archive, &paths));
     Ok(Some(upload.await?.id))
@@ -37,26 +38,14 @@ pub(super) async fn send_input(client: &Client, out: &Out) -> CliResult<Option<C
     if !has_input() {
         return Ok(None);
     }
-    let mut read_task = spawn_blocking(|| {
-        // Buffer the input in a file, because the tar header needs its length in advance.
-        let mut file = tempfile::tempfile()?;
-        let length = io::copy(&mut io::stdin().lock(), &mut file)?;
-        file.rewind()?;
-        Ok((file, length))
-    });
-    let result = match timeout(INPUT_NOTE_DELAY, &mut read_task).await {
-        Ok(result) => result,
-        Err(_) => {
-            out.note("waiting for the end of standard input; `-n` sends none ...");
-            read_task.await
-        }
-    };
-    let read_error = |source| CliError::Io { what: "read standard input", source };
-    let (file, length): (File, u64) =
-        result.map_err(io::Error::other).flatten().map_err(read_error)?;
+
+    let (file, length) = buffer_input(out)
+        .await
+        .map_err(|source| CliError::Io { what: "read standard input", source })?;
     if length == 0 {
         return Ok(None);
     }
+
     let upload = client.store_files(move |archive| {
         let mut header = Header::new_gnu();
         header.set_mode(0o600);
@@ -64,6 +53,27 @@ pub(super) async fn send_input(client: &Client, out: &Out) -> CliResult<Option<C
         archive.append_data(&mut header, "stdin", file)
     });
     Ok(Some(upload.await?.id))
+}
+
+/// Copies standard input to a temporary file, because the tar header needs the length in advance.
+/// Returns the file and its length.
+async fn buffer_input(out: &Out) -> io::Result<(File, u64)> {
+    let mut read_task = spawn_blocking(|| -> io::Result<(File, u64)> {
+        let mut file = tempfile::tempfile()?;
+        let length = io::copy(&mut io::stdin().lock(), &mut file)?;
+        file.rewind()?;
+        Ok((file, length))
+    });
+
+    let joined = match timeout(INPUT_NOTE_DELAY, &mut read_task).await {
+        Ok(joined) => joined,
+        Err(_) => {
+            out.note("waiting for the end of standard input; `-n` sends none ...");
+            read_task.await
+        }
+    };
+
+    joined.map_err(io::Error::other)?
 }
 
 /// Returns `base_spec` with the command `words`.
@@ -75,21 +85,21 @@ pub(super) async fn with_command(
     words: &[OsString],
     base_spec: JobSpec,
 ) -> CliResult<JobSpec> {
-    let mut size = 0;
-    let inline_words = words.iter().map_while(|word| {
-        let word = word.to_str()?;
-        size += serde_json::Value::from(word).to_string().len() + 1;
-        (size <= MAX_COMMAND_LEN).then(|| word.to_owned())
-    });
-    let command: Vec<String> = inline_words.collect();
+    let command = inline_words(words);
     if command.is_empty() {
         return Err(CliError::Usage("the name of the program is too long, or no UTF-8".to_owned()));
     }
-    let rest = words.iter().skip(command.len());
-    let rest: Vec<u8> = rest.flat_map(|word| [word.as_encoded_bytes(), b"\0"].concat()).collect();
+
+    // In the uploaded file, each word ends with a NUL byte.
+    let mut rest = Vec::new();
+    for word in words.iter().skip(command.len()) {
+        rest.extend_from_slice(word.as_encoded_bytes());
+        rest.push(b'\0');
+    }
     if rest.is_empty() {
         return Ok(JobSpec { command, ..base_spec });
     }
+
     let upload = client.store_files(move |archive| {
         let mut header = Header::new_gnu();
         header.set_mode(0o600);
@@ -99,14 +109,34 @@ pub(super) async fn with_command(
     Ok(JobSpec { command, arguments: Some(upload.await?.id), ..base_spec })
 }
 
-/// Returns `true` if standard input is a pipe or a file, and no terminal or device.
+/// Returns the leading words of a command that fit into the specification of a job.
+fn inline_words(words: &[OsString]) -> Vec<String> {
+    let mut command = Vec::new();
+    let mut json_len = 0;
+    for word in words {
+        let Some(word) = word.to_str() else { break };
+
+        // The extra byte is the comma between two words.
+        json_len += serde_json::Value::from(word).to_string().len() + 1;
+        if json_len > MAX_COMMAND_LEN {
+            break;
+        }
+        command.push(word.to_owned());
+    }
+
+    command
+}
+
+/// Returns `true` if standard input is a pipe or a file, rather than a terminal or a device.
 #[cfg(unix)]
 pub(crate) fn has_input() -> bool {
     use std::os::{fd::AsFd as _, unix::fs::FileTypeExt as _};
 
-    let input = io::stdin().as_fd().try_clone_to_owned().map(File::from);
-    let kind = input.and_then(|input| Ok(input.metadata()?.file_type()));
-    kind.is_ok_and(|kind| kind.is_fifo() || kind.is_file() || kind.is_socket())
+    let Ok(descriptor) = io::stdin().as_fd().try_clone_to_owned() else { return false };
+    let Ok(metadata) = File::from(descriptor).metadata() else { return false };
+
+    let kind = metadata.file_type();
+    kind.is_fifo() || kind.is_file() || kind.is_socket()
 }
 
 /// Returns `true` if standard input is not a terminal.

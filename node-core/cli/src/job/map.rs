@@ -1,8 +1,9 @@
 //! Implements `covey map`: runs one job for each argument, and prints the outputs in the order of
 //! the arguments.
 //!
-//! The node drives the map. This command makes the jobs that the node requests, uploads their
-//! files, and downloads their results.
+//! Such a set of jobs is called a *map*. The node drives it, by requesting jobs by their index as
+//! it has room for them. This command builds the requested jobs, uploads their files, and
+//! downloads their results. A *detached* map gets all its jobs at once, and outlives the command.
 
 mod manage;
 mod output;
@@ -32,12 +33,13 @@ use self::output::MapOutput;
 use super::{files, socket::JobSocket, spec};
 use crate::{CliError, CliResult, args::MapArgs, client::Client, out::Out};
 
-/// Maximum number of jobs in a message, as many as the node accepts of the largest jobs.
+/// Maximum number of jobs in a message. The node accepts this many even of the largest jobs.
 const MAX_JOBS_PER_MESSAGE: usize = 32;
 
 /// Source of the specifications of the jobs.
 struct JobSource<'a> {
     client: &'a Client,
+    /// Settings that all jobs of the map share.
     common: JobSpec,
     command: &'a MapCommand,
     /// Number of open jobs; `None` until the first job is submitted.
@@ -49,11 +51,13 @@ pub(crate) async fn run(client: &Client, out: &Out, args: MapArgs) -> CliResult<
     let MapArgs { send, fetch, jobs, keep_going, null, name, detach, job, command: words } = args;
     let mut command = MapCommand::parse(&words, &send, &fetch)?;
     if command.lists.is_empty() {
-        command.lists.push(read_arguments(if null { 0 } else { b'\n' }).await?);
+        let separator = if null { b'\0' } else { b'\n' };
+        command.lists.push(read_arguments(separator).await?);
     } else if null {
         return Err(CliError::Usage("`--null` is for arguments on standard input".to_owned()));
     }
 
+    // A placeholder such as `{2}` with only one list suggests that the user forgot a `:::`.
     let excess_placeholder = format!("{{{}}}", command.lists.len() + 1);
     if words.iter().any(|word| word == &*excess_placeholder) {
         out.note(&format!(
@@ -81,9 +85,9 @@ async fn upload(source: &JobSource<'_>, socket: &mut JobSocket) -> CliResult<u64
         return Err(CliError::MalformedResponse(None));
     };
 
-    for indexes in indexes.chunks(MAX_JOBS_PER_MESSAGE) {
+    for batch in indexes.chunks(MAX_JOBS_PER_MESSAGE) {
         let mut jobs = Vec::new();
-        for &index in indexes {
+        for &index in batch {
             jobs.push((index, Some(source.spec(index).await?)));
         }
         socket.send(&JobRequest::Supply(jobs)).await?;
@@ -103,7 +107,9 @@ async fn follow(
     keep_going: bool,
 ) -> CliResult<()> {
     let mut output = MapOutput::attached(source.client, out, source.command);
-    // The queue holds as many indexes as the highest value of `--jobs`.
+
+    // Requested indexes go into this queue, and come out of `specs` once their files are uploaded.
+    // The queue has room for the highest value of `--jobs`.
     let (wanted, indexes) = mpsc::channel(u16::MAX.into());
     let mut specs = pin!(source.specs(indexes).ready_chunks(MAX_JOBS_PER_MESSAGE));
     let mut open = BTreeSet::new();
@@ -111,14 +117,15 @@ async fn follow(
     while (keep_going || output.failed_count == 0) && !out.closed() {
         tokio::select! {
             biased;
-            Some(specs) = specs.next(), if !output.is_cancelled => {
+            Some(batch) = specs.next(), if !output.is_cancelled => {
                 let mut jobs = Vec::new();
-                for (index, spec) in specs {
+                for (index, spec) in batch {
                     match spec {
                         Ok(spec) => {
                             open.insert(index);
                             jobs.push((index, Some(spec)));
                         }
+                        // Unreadable files fail only their own job, which is skipped.
                         Err(error) if keep_going && is_unreadable(&error) => {
                             output.add(index, Err(error));
                             jobs.push((index, None));
@@ -126,6 +133,7 @@ async fn follow(
                         Err(error) => return Err(error),
                     }
                 }
+
                 source.open.send_replace(Some(open.len()));
                 socket.send(&JobRequest::Supply(jobs)).await?;
             }
@@ -151,8 +159,10 @@ async fn follow(
                 | JobReply::Error(_) => return Err(CliError::MalformedResponse(None)),
             },
         }
+
         output.print(socket).await?;
     }
+
     output.finish(socket).await
 }
 
@@ -162,8 +172,9 @@ async fn read_arguments(separator: u8) -> CliResult<Vec<OsString>> {
         let mut input = Vec::new();
         io::stdin().read_to_end(&mut input).map(|_| split_input(&input, separator))
     });
-    let read_error = |source| CliError::Io { what: "read standard input", source };
-    read_task.await.map_err(io::Error::other).flatten().map_err(read_error)
+
+    let arguments = read_task.await.map_err(io::Error::other).flatten();
+    arguments.map_err(|source| CliError::Io { what: "read standard input", source })
 }
 
 /// Returns `true` if the files of a single job are the cause of an error.
@@ -186,6 +197,7 @@ impl JobSource<'_> {
         let client = self.client;
         let MapJob { command, send, fetch } = self.command.job(index)?;
         let send = retry_while_full(&self.open, || files::send(client, send.clone())).await?;
+
         let fetch = fetch.into_iter().map(|fetch| fetch.pattern).collect();
         let spec = JobSpec { send, fetch, ..self.common.clone() };
         retry_while_full(&self.open, || files::with_command(client, &command, spec.clone())).await
@@ -206,9 +218,12 @@ async fn retry_while_full<T, S: Future<Output = CliResult<T>>>(
             Err(CliError::Refused(error))
                 if matches!(error.cause, ErrorCode::Unavailable { .. } | ErrorCode::ReadOnly { .. })
         );
+        if !is_full {
+            return result;
+        }
 
-        let open = open.borrow().filter(|_| is_full);
-        match open.and_then(|count| retries.next_pause(count)) {
+        let open_count = *open.borrow();
+        match open_count.and_then(|count| retries.next_pause(count)) {
             Some(pause) => sleep(pause).await,
             None => return result,
         }

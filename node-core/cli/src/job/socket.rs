@@ -1,4 +1,6 @@
-//! Connection of a client that runs jobs.
+//! WebSocket connection over which `covey run` and `covey map` talk to the node.
+//!
+//! Requests and replies travel as JSON in text messages, and the output of jobs in binary messages.
 
 use std::{
     collections::VecDeque,
@@ -37,8 +39,8 @@ impl JobSocket {
     }
 
     pub(super) async fn send(&mut self, request: &JobRequest) -> CliResult<()> {
-        let result = self.stream.send(Message::text(to_json(request).to_string())).await;
-        result.map_err(|_lost| CliError::Lost)
+        let message = Message::text(to_json(request).to_string());
+        self.stream.send(message).await.map_err(|_| CliError::Lost)
     }
 
     /// Returns the next reply, and [`JobReply::Error`] as an error. Cancel safe.
@@ -46,6 +48,7 @@ impl JobSocket {
         if let Some(reply) = self.backlog.pop_front() {
             return Ok(reply);
         }
+
         loop {
             if let JobMessage::Reply(reply) = self.receive().await? {
                 return Ok(reply);
@@ -82,6 +85,7 @@ impl JobSocket {
         // A file or a pipe may get a dump or an archive, in which no byte may change.
         let is_exact = !io::stdout().is_terminal();
         self.send(&JobRequest::Read { job, follows, is_exact }).await?;
+
         while !out.closed() {
             match self.receive().await? {
                 JobMessage::Output(stream, bytes) => out.job_output(stream, &bytes),
@@ -89,6 +93,7 @@ impl JobSocket {
                 JobMessage::Reply(reply) => self.backlog.push_back(reply),
             }
         }
+
         Ok(())
     }
 }

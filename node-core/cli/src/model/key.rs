@@ -1,4 +1,7 @@
 //! Implements `covey model key`.
+//!
+//! A model key is an API key with which a device or a program uses the models of the cluster. It
+//! belongs to an account, and can have a daily or monthly budget of tokens.
 
 use covey_node::control::{
     AddModelKey, ListModelKeys, ModelKeyStatus, ModelKeyView, RevokeModelKey, SetModelBudget,
@@ -24,6 +27,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: ModelKeyVerb) -> CliRe
             };
             let request = AddModelKey { name, account, budget: budget.budget() };
             let reply = client.request(&request).await?;
+
             out.result(&reply, || reply.key.clone());
             for address in &reply.addresses {
                 out.note(&format!("devices use it at {address}/v1"));
@@ -50,24 +54,27 @@ fn keys_text(keys: &[ModelKeyView], names: &NodeNameTable) -> String {
     if keys.is_empty() {
         return "No keys yet. Create one: covey model key add NAME".to_owned();
     }
-    let row = |key: &ModelKeyView| {
-        let state = match key.status {
-            ModelKeyStatus::Active => "active",
-            ModelKeyStatus::UsedUp => "over budget",
-            ModelKeyStatus::Void => "void",
-        };
-        vec![
-            key.name.to_string(),
-            state.to_owned(),
-            text::account(&key.account, names),
-            budget_text(key.budget),
-            key.day_tokens.to_string(),
-            key.month_tokens.to_string(),
-            key.month_requests.to_string(),
-        ]
-    };
-    let rows: Vec<_> = keys.iter().map(row).collect();
+
+    let rows: Vec<_> = keys.iter().map(|key| key_row(key, names)).collect();
     table(&["KEY", "STATE", "ACCOUNT", "BUDGET", ">TODAY", ">MONTH", ">REQUESTS"], &rows)
+}
+
+fn key_row(key: &ModelKeyView, names: &NodeNameTable) -> Vec<String> {
+    let state = match key.status {
+        ModelKeyStatus::Active => "active",
+        ModelKeyStatus::UsedUp => "over budget",
+        ModelKeyStatus::Void => "void",
+    };
+
+    vec![
+        key.name.to_string(),
+        state.to_owned(),
+        text::account(&key.account, names),
+        budget_text(key.budget),
+        key.day_tokens.to_string(),
+        key.month_tokens.to_string(),
+        key.month_requests.to_string(),
+    ]
 }
 
 fn budget_text(budget: Option<TokenBudget>) -> String {

@@ -1,4 +1,7 @@
 //! Implements `covey name group` and `covey name namespace`.
+//!
+//! A group is a name that any number of agents or nodes can join. A namespace is a set of names
+//! that share a backend, and that can be removed together.
 
 use covey_node::control::{
     CleanNamespace, JoinGroup, LeaveGroup, ListGroups, ListMembers, ListNamespaces, SetNamespace,
@@ -20,20 +23,23 @@ pub(super) async fn run(client: &Client, out: &Out, verb: GroupVerb) -> CliResul
         GroupVerb::Ls => {
             let groups = client.request(&ListGroups {}).await?;
             out.result(&groups, || {
-                let line = |group: &covey_node::control::GroupSize| {
-                    format!("{}  {} members", group.id, group.members)
-                };
-                groups.iter().map(line).collect::<Vec<_>>().join("\n")
+                groups
+                    .iter()
+                    .map(|group| format!("{}  {} members", group.id, group.members))
+                    .collect::<Vec<_>>()
+                    .join("\n")
             });
         }
         GroupVerb::Members { group } => {
             let members = client.request(&ListMembers { group }).await?;
             let names = node::names(client).await?;
             out.result(&members, || {
-                let line = |member| {
-                    format!("{}  {}", member_name(member, &names), fields(&member.metadata))
-                };
-                members.iter().map(line).collect::<Vec<_>>().join("\n")
+                let mut lines = Vec::new();
+                for member in &members {
+                    let name = member_name(member, &names);
+                    lines.push(format!("{name}  {}", fields(&member.metadata)));
+                }
+                lines.join("\n")
             });
         }
         GroupVerb::Join { group, agent, meta } => {
@@ -44,6 +50,7 @@ pub(super) async fn run(client: &Client, out: &Out, verb: GroupVerb) -> CliResul
             client.change(out, &LeaveGroup { group, agent }, "left").await?;
         }
     }
+
     Ok(())
 }
 
@@ -68,20 +75,20 @@ pub(super) async fn namespaces(client: &Client, out: &Out, verb: NamespaceVerb) 
             client.change(out, &CleanNamespace { namespace }, "cleaned up").await?;
         }
     }
+
     Ok(())
 }
 
+/// Formats the totals of a namespace, followed by a line for each node.
 fn namespace_text(view: &NamespaceView, names: &NodeNameTable) -> String {
     let NamespaceView { id, backend, names: name_count, agents, nodes } = view;
     let backend = backend_label(*backend);
-    let node_lines = nodes.iter().map(|node_counts| {
-        format!(
-            "\n  {}  {} names, {} agents",
-            names.of(node_counts.node),
-            node_counts.names,
-            node_counts.agents
-        )
-    });
-    let node_lines: String = node_lines.collect();
-    format!("{id}  {name_count} names, {agents} agents, backend {backend}{node_lines}")
+
+    let mut lines = vec![format!("{id}  {name_count} names, {agents} agents, backend {backend}")];
+    for counts in nodes {
+        let node = names.of(counts.node);
+        lines.push(format!("  {node}  {} names, {} agents", counts.names, counts.agents));
+    }
+
+    lines.join("\n")
 }

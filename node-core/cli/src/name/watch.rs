@@ -1,4 +1,4 @@
-//! Implements `covey name watch`.
+//! Implements `covey name watch`, which prints each change of the name registry as it happens.
 
 use covey_node::control::Topic;
 use covey_node_logic::name_registry::{ChangeKind, ChangeView, ClaimView, MemberView};
@@ -10,22 +10,26 @@ use crate::{CliError, CliResult, client::Client, node, out::Out, text::NodeNameT
 pub(super) async fn run(client: &Client, out: &Out, prefix: String) -> CliResult<()> {
     let names = node::names(client).await?;
     let mut feed = client.watch(&Topic::Names { prefix }).await?;
+
     while let Some(rows) = feed.next_rows(out).await? {
         for row in rows {
             if out.json {
                 out.json_line(&row);
                 continue;
             }
+
             let change: ChangeView = serde_json::from_value(row).map_err(CliError::malformed)?;
             out.line(&line(&change, &names));
         }
     }
+
     Ok(())
 }
 
 fn line(change: &ChangeView, names: &NodeNameTable) -> String {
     let name = change.name.as_ref().map_or("", |name| name.as_str());
     let node_name = |holder: &ClaimView| names.of(holder.node);
+
     match &change.change {
         ChangeKind::Registered { owner } => {
             format!("{name}  registered on {}  {}", node_name(owner), fields(&owner.metadata))
@@ -50,5 +54,8 @@ fn line(change: &ChangeView, names: &NodeNameTable) -> String {
 
 pub(super) fn member_name(member: &MemberView, names: &NodeNameTable) -> String {
     let node = names.of(member.node);
-    member.agent.as_ref().map_or_else(|| node.clone(), |agent| format!("{agent} on {node}"))
+    match &member.agent {
+        Some(agent) => format!("{agent} on {node}"),
+        None => node,
+    }
 }

@@ -1,4 +1,7 @@
 //! Implements `covey node exposure` and `covey node revoke --lost`.
+//!
+//! The *exposure* of a member is everything that its computer has held, such as secrets, data and
+//! logs. If the computer is lost or stolen, this report tells the user what has to be replaced.
 
 use covey_node::control::{ExposureView, GetExposure, RevokeMember};
 use covey_node_logic::node::HeldCopy;
@@ -14,7 +17,8 @@ use crate::{
 
 /// Prints what the present or former member that `text` names has held.
 pub(super) async fn show(client: &Client, out: &Out, text: &str) -> CliResult<()> {
-    print_report(client, out, find_node::member(client, text).await?).await
+    let node = find_node::member(client, text).await?;
+    print_report(client, out, node).await
 }
 
 /// Removes the lost member that `text` names, and prints what it has held.
@@ -26,6 +30,7 @@ pub(super) async fn remove_lost(
 ) -> CliResult<()> {
     let node = find_node::member(client, text).await?;
     client.request_within(&RevokeMember { node, force, lost: true }, client::MAX_TIMEOUT).await?;
+
     out.note(&format!("removed {text}, and revoked all invites and join keys"));
     out.note(&format!("to see this report again: covey node exposure {node}"));
     print_report(client, out, node).await
@@ -41,14 +46,11 @@ async fn print_report(client: &Client, out: &Out, node: NodeId) -> CliResult<()>
 fn report_text(view: &ExposureView, names: &NodeNameTable) -> String {
     let ExposureView { held, passwords, schedules, uninformed } = view;
     let members = |nodes: &[NodeId]| list(nodes.iter().map(|node| names.of(*node)));
-    let copies = |copies: &[HeldCopy]| {
-        let qualifier = |copy: &HeldCopy| if copy.is_certain { "" } else { " (possibly)" };
-        list(copies.iter().map(|copy| format!("{}{}", copy.agent, qualifier(copy))))
-    };
+
     let mut lines = vec![
         format!("secrets              {}", list(&held.secrets)),
-        format!("data folders         {}", copies(&held.data)),
-        format!("logs                 {}", copies(&held.logs)),
+        format!("data folders         {}", copy_list(&held.data)),
+        format!("logs                 {}", copy_list(&held.logs)),
         format!("plain variables of   {}", list(&held.variables)),
         format!("plain passwords in   {}", list(passwords)),
         format!("agents it started    {}", list(&held.agents)),
@@ -56,13 +58,24 @@ fn report_text(view: &ExposureView, names: &NodeNameTable) -> String {
         format!("members it admitted  {}", members(&held.admitted)),
         "also                 all commands, labels, settings, jobs and events".to_owned(),
     ];
+
     if held.is_removed {
         lines.push(format!("not heard yet        {}", members(uninformed)));
-        lines.extend(held.secrets.iter().map(|secret| {
-            format!("replace {secret} at its provider, then: covey secret set {secret}")
-        }));
+        for secret in &held.secrets {
+            lines
+                .push(format!("replace {secret} at its provider, then: covey secret set {secret}"));
+        }
     }
+
     lines.join("\n")
+}
+
+/// Lists the agents of which the member had, or may have had, a copy.
+fn copy_list(copies: &[HeldCopy]) -> String {
+    list(copies.iter().map(|copy| {
+        let qualifier = if copy.is_certain { "" } else { " (possibly)" };
+        format!("{}{qualifier}", copy.agent)
+    }))
 }
 
 fn list(items: impl IntoIterator<Item = impl ToString>) -> String {

@@ -1,4 +1,7 @@
-//! Implements `covey node`: runs a headless node.
+//! Implements `covey node`, which runs a node in this process, without a window.
+//!
+//! Besides the node, it opens the control endpoint that the panel and all other commands call.
+//! Those commands find the endpoint through the control file in the data folder.
 
 use std::env;
 
@@ -23,6 +26,7 @@ pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) ->
     apply_arguments(&mut options, args)?;
     let data = options.data_dir.clone();
     let address = options.control;
+
     let handle = covey_node::start(options).await?;
     let control = Control::new(handle.clone()).with_demo(env::current_exe().ok());
     let result = HttpEndpoint::open_in(control.clone(), address, &data).await;
@@ -33,42 +37,48 @@ pub(super) async fn run(mut options: StartOptions, args: NodeArgs, out: &Out) ->
             return Err(error.into());
         }
     };
+
     if out.json {
         let Endpoint { url, pid, .. } = control_file.endpoint();
         out.json_line(&serde_json::json!({ "url": url, "pid": pid }));
     } else {
         out.text(&format!("panel: {}", control_file.endpoint().printable_panel()));
     }
-    let (reason, failure) = tokio::select! {
-        () = control.stop_requested() => ("user", None),
-        signal = termination_signal() => (signal, None),
-        // A shutdown of the computer also stops the node, on request, which is no failure.
+
+    let stop_reason = tokio::select! {
+        () = control.stop_requested() => Ok("user"),
+        signal = termination_signal() => Ok(signal),
         cause = handle.stopped() => {
-            ("", Some(cause).filter(|cause| !matches!(**cause, StopCause::Asked { .. })))
+            // A shutdown of the computer also asks the node to stop, which is not a failure.
+            if matches!(*cause, StopCause::Asked { .. }) {
+                Ok("")
+            } else {
+                Err(CliError::Stopped(cause))
+            }
         }
     };
     endpoint.close().await;
-    match failure {
-        Some(cause) => Err(CliError::Stopped(cause)),
-        None => {
-            if reason == RESTART_SIGNAL {
-                handle.stop_for_restart().await;
-            } else {
-                handle.stop(reason).await;
-            }
-            // Removing the control file last tells `covey node stop` that the node has stopped.
-            drop(control_file);
-            Ok(())
-        }
+
+    let reason = stop_reason?;
+    if reason == RESTART_SIGNAL {
+        handle.stop_for_restart().await;
+    } else {
+        handle.stop(reason).await;
     }
+
+    // Removing the control file last tells `covey node stop` that the node has stopped.
+    drop(control_file);
+    Ok(())
 }
 
 /// Overrides the settings file with the arguments.
 fn apply_arguments(options: &mut StartOptions, args: NodeArgs) -> CliResult<()> {
     let key = join_key(&args)?;
+
     if let Some(name) = args.name {
         options.name = Some(name);
     }
+
     if let Some(port) = args.lobby_port {
         options.lobby_port = port;
     }
@@ -81,7 +91,10 @@ fn apply_arguments(options: &mut StartOptions, args: NodeArgs) -> CliResult<()> 
     if !args.listen.is_empty() {
         options.listen = args.listen;
     }
-    options.mdns &= !args.no_mdns;
+
+    if args.no_mdns {
+        options.mdns = false;
+    }
     if args.no_same_machine {
         options.same_machine = None;
     }
@@ -90,6 +103,7 @@ fn apply_arguments(options: &mut StartOptions, args: NodeArgs) -> CliResult<()> 
     if let Some(key) = key {
         options.join_key = Some(key);
     }
+
     if let Some(programs) = args.programs {
         options.programs = Some(programs);
     }
@@ -103,18 +117,24 @@ fn apply_arguments(options: &mut StartOptions, args: NodeArgs) -> CliResult<()> 
         let labels = options::node_labels(args.label.into_iter().collect());
         options.labels = Some(labels.map_err(CliError::Usage)?);
     }
+
     Ok(())
 }
 
 /// Returns the join key from the file or the environment.
 fn join_key(args: &NodeArgs) -> CliResult<Option<InviteLink>> {
-    let key = match &args.join_key_file {
-        Some(path) => Some(std::fs::read_to_string(path).map_err(|error| {
+    let text = if let Some(path) = &args.join_key_file {
+        std::fs::read_to_string(path).map_err(|error| {
             CliError::Usage(format!("cannot read the join key {}: {error}", path.display()))
-        })?),
-        None => env::var(JOIN_KEY_VARIABLE).ok(),
+        })?
+    } else if let Ok(text) = env::var(JOIN_KEY_VARIABLE) {
+        text
+    } else {
+        return Ok(None);
     };
-    key.map(|key| options::parse_join_key(&key).map_err(CliError::Usage)).transpose()
+
+    let key = options::parse_join_key(&text).map_err(CliError::Usage)?;
+    Ok(Some(key))
 }
 
 /// Waits for Ctrl-C, SIGTERM or [`RESTART_SIGNAL`].
@@ -126,6 +146,7 @@ pub(crate) async fn termination_signal() -> &'static str {
     let [Ok(mut terminate), Ok(mut restart)] = signals else {
         return ctrl_c_signal().await;
     };
+
     tokio::select! {
         reason = ctrl_c_signal() => reason,
         _ = terminate.recv() => "SIGTERM",

@@ -1,4 +1,7 @@
-//! Implements cordon, drain and `covey node rebalance`.
+//! Implements `covey node cordon`, `freeze` and `rebalance`, which control where agents run.
+//!
+//! A cordon keeps new agents off one node, and a freeze keeps all running agents where they are.
+//! Rebalancing evens out the load by a plan of moves, which can be previewed, paused and aborted.
 
 use std::time::Duration;
 
@@ -22,12 +25,12 @@ use crate::{
 };
 
 /// Cordons a node, or ends its cordon or drain.
-pub(super) async fn cordon(client: &Client, out: &Out, text: &str, on: bool) -> CliResult<()> {
-    let node = find_node::member(client, text).await?;
+pub(super) async fn cordon(client: &Client, out: &Out, member: &str, on: bool) -> CliResult<()> {
+    let node = find_node::member(client, member).await?;
     let text = if on {
-        format!("cordoned {text}: it accepts no new agents")
+        format!("cordoned {member}: it accepts no new agents")
     } else {
-        format!("uncordoned {text}")
+        format!("uncordoned {member}")
     };
     client.change(out, &CordonNode { node, on }, &text).await
 }
@@ -50,6 +53,7 @@ pub(super) async fn rebalance(client: &Client, out: &Out, verb: RebalanceVerb) -
         RebalanceVerb::Resume => RebalanceStep::Resume,
         RebalanceVerb::Abort => RebalanceStep::Abort,
     };
+
     let text = match step {
         RebalanceStep::Pause => "rebalancing paused",
         RebalanceStep::Resume => "rebalancing resumed",
@@ -61,23 +65,25 @@ pub(super) async fn rebalance(client: &Client, out: &Out, verb: RebalanceVerb) -
 async fn preview(client: &Client, out: &Out) -> CliResult<()> {
     let preview = client.request(&PreviewRebalance {}).await?;
     let names = node::names_for(client, out).await?;
+
     out.result(&preview, || {
         let rows: Vec<_> =
             preview.moves.iter().map(|planned_move| move_row(planned_move, &names)).collect();
-        let mut lines = vec![match rows.len() {
-            0 if preview.immovable.is_empty() => {
-                "Already balanced: no agent has to move.".to_owned()
-            }
-            0 => "No agent can move.".to_owned(),
-            _ => table(&["AGENT", "FROM", "TO", "REASON"], &rows),
-        }];
+        let moves = if !rows.is_empty() {
+            table(&["AGENT", "FROM", "TO", "REASON"], &rows)
+        } else if preview.immovable.is_empty() {
+            "Already balanced: no agent has to move.".to_owned()
+        } else {
+            "No agent can move.".to_owned()
+        };
+
+        let mut lines = vec![moves];
         if preview.restarts > 0 {
             lines.push(format!("{} agents restart without their state", preview.restarts));
         }
-        let immovable_line = |ImmovableAgents { node, agents, reason }: &ImmovableAgents| {
-            format!("{agents} stay on {}: {reason}", names.of(*node))
-        };
-        lines.extend(preview.immovable.iter().map(immovable_line));
+        for ImmovableAgents { node, agents, reason } in &preview.immovable {
+            lines.push(format!("{agents} stay on {}: {reason}", names.of(*node)));
+        }
         lines.join("\n")
     });
     Ok(())
@@ -89,6 +95,7 @@ async fn start(client: &Client, out: &Out, interval: Option<Duration>) -> CliRes
         out.done("nothing to move; see `covey node rebalance preview`");
         return Ok(());
     }
+
     let count = moves.len();
     let text = format!("started {count} moves; `covey node rebalance status` shows the progress");
     let request = StartRebalance { moves, interval_ms: interval.map(text::millis) };
@@ -98,9 +105,9 @@ async fn start(client: &Client, out: &Out, interval: Option<Duration>) -> CliRes
 async fn status(client: &Client, out: &Out) -> CliResult<()> {
     let plan = client.request(&GetRebalance {}).await?;
     let names = node::names_for(client, out).await?;
-    out.result(&plan, || {
-        let Some(plan) = &plan else { return "No rebalancing yet.".to_owned() };
-        plan_text(plan, &names)
+    out.result(&plan, || match &plan {
+        Some(plan) => plan_text(plan, &names),
+        None => "No rebalancing yet.".to_owned(),
     });
     Ok(())
 }
@@ -111,24 +118,25 @@ fn plan_text(plan: &PlanView, names: &NodeNameTable) -> String {
         PlanPhase::Paused => "paused",
         PlanPhase::Aborted => "stopped",
     };
-    let rows: Vec<_> = plan
-        .moves
-        .iter()
-        .map(|step| {
-            let state = match step.state {
-                MoveState::Waiting => "waiting",
-                MoveState::Moving => "moving",
-                MoveState::Done => "done",
-                MoveState::Failed => "failed",
-                MoveState::Superseded => "superseded",
-            };
-            let mut row = move_row(&step.planned, names);
-            // Replace the reason for the move by its state and error.
-            row.truncate(3);
-            row.extend([state.to_owned(), step.error.clone().unwrap_or_else(|| "-".to_owned())]);
-            row
-        })
-        .collect();
+
+    let mut rows = Vec::new();
+    for step in &plan.moves {
+        let state = match step.state {
+            MoveState::Waiting => "waiting",
+            MoveState::Moving => "moving",
+            MoveState::Done => "done",
+            MoveState::Failed => "failed",
+            MoveState::Superseded => "superseded",
+        };
+        rows.push(vec![
+            step.planned.name.to_string(),
+            names.of(step.planned.from),
+            names.of(step.planned.to),
+            state.to_owned(),
+            text::or_dash(step.error.as_ref()),
+        ]);
+    }
+
     format!("plan      {phase}\n{}", table(&["AGENT", "FROM", "TO", "STATE", "REASON"], &rows))
 }
 

@@ -4,13 +4,17 @@ use covey_node_logic::node::NodeView;
 
 /// Returns the load of the busiest GPU.
 pub(super) fn gpu_load(node: &NodeView) -> String {
-    or_dash(node.gpus.iter().filter_map(|gpu| gpu.percent).max().map(u64::from), "%")
+    let highest = node.gpus.iter().filter_map(|gpu| gpu.percent).max();
+    or_dash(highest.map(u64::from), "%")
 }
 
-/// Returns the used share of the volume of the data folder.
+/// Returns the used percentage of the disk that holds the data folder.
 pub(super) fn disk_share(node: &NodeView) -> String {
-    let share = |(used, total): (u32, u32)| (u64::from(used) * 100).checked_div(total.into());
-    or_dash(node.disk_used_mib.zip(node.disk_mib).and_then(share), "%")
+    let percent = match (node.disk_used_mib, node.disk_mib) {
+        (Some(used), Some(total)) => (u64::from(used) * 100).checked_div(u64::from(total)),
+        _ => None,
+    };
+    or_dash(percent, "%")
 }
 
 pub(super) fn temperature(degrees: Option<u32>) -> String {
@@ -19,20 +23,33 @@ pub(super) fn temperature(degrees: Option<u32>) -> String {
 
 /// Returns a line for the disk, for the network, and for each GPU.
 pub(super) fn lines(node: &NodeView) -> Vec<String> {
-    let usage = |used: Option<u32>, total: Option<u32>| {
-        format!("{} of {} MiB", or_dash(used.map(u64::from), ""), or_dash(total.map(u64::from), ""))
-    };
-    let disk =
-        node.disk_mib.map(|total| format!("disk     {}", usage(node.disk_used_mib, Some(total))));
-    let network = node.network_bytes_per_s.map(|rate| format!("network  {} KiB/s", rate >> 10));
-    let gpus = node.gpus.iter().map(|gpu| {
+    let mut lines = Vec::new();
+    if node.disk_mib.is_some() {
+        lines.push(format!("disk     {}", usage(node.disk_used_mib, node.disk_mib)));
+    }
+    if let Some(rate) = node.network_bytes_per_s {
+        lines.push(format!("network  {} KiB/s", rate >> 10));
+    }
+
+    for gpu in &node.gpus {
         let load = or_dash(gpu.percent.map(u64::from), "%");
         let memory = usage(gpu.used_mib, gpu.memory_mib);
-        format!("gpu      {}: {load}, {memory}, {}", gpu.name, temperature(gpu.temperature_c))
-    });
-    disk.into_iter().chain(network).chain(gpus).collect()
+        let degrees = temperature(gpu.temperature_c);
+        lines.push(format!("gpu      {}: {load}, {memory}, {degrees}", gpu.name));
+    }
+
+    lines
+}
+
+fn usage(used_mib: Option<u32>, total_mib: Option<u32>) -> String {
+    let used = or_dash(used_mib.map(u64::from), "");
+    let total = or_dash(total_mib.map(u64::from), "");
+    format!("{used} of {total} MiB")
 }
 
 fn or_dash(value: Option<u64>, unit: &str) -> String {
-    value.map_or_else(|| "-".to_owned(), |value| format!("{value}{unit}"))
+    match value {
+        Some(value) => format!("{value}{unit}"),
+        None => "-".to_owned(),
+    }
 }

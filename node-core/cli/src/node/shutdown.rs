@@ -1,4 +1,4 @@
-//! `covey node stop`.
+//! Implements `covey node stop`, which stops the local node gracefully and waits for its exit.
 
 use std::{path::Path, pin::pin, time::Duration};
 
@@ -36,6 +36,7 @@ async fn shut_down(client: &Client, out: &Out, data: &Path, force: bool) -> CliR
     let stop_ms = agents.iter().map(|agent| agent.stop_ms).max().unwrap_or(0);
     client.request_within(&StopNode { force }, client::MAX_TIMEOUT).await?;
 
+    // The node removes its control file last, so it has stopped once no endpoint is found.
     let start = Instant::now();
     while matches!(Endpoint::find(data), Ok(Some(_))) {
         if start.elapsed() > STOP_TIMEOUT + Duration::from_millis(stop_ms) {
@@ -44,7 +45,10 @@ async fn shut_down(client: &Client, out: &Out, data: &Path, force: bool) -> CliR
         sleep(POLL_INTERVAL).await;
     }
 
-    if agents.iter().any(|it| matches!(&it.runtime, Runtime::Project(stack) if !stack.standalone)) {
+    let has_stacks = agents
+        .iter()
+        .any(|agent| matches!(&agent.runtime, Runtime::Project(stack) if !stack.standalone));
+    if has_stacks {
         out.note("stacks that could not move keep running, without snapshots until Covey is back");
     }
     Ok(())

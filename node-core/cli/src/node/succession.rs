@@ -1,4 +1,7 @@
 //! Implements `covey node successor`.
+//!
+//! If all admins of a cluster are lost, a member can make itself an admin. This *succession* counts
+//! only on the nodes where a person confirms it, so the command has to be run on every member.
 
 use covey_node::control::{AcceptSuccessor, GetStatus, GetSuccession};
 use covey_node_logic::node::SuccessionView;
@@ -8,7 +11,7 @@ use crate::{
     text::NodeNameTable,
 };
 
-/// Accepts the member that `node` names, or prints the state without one.
+/// Accepts the member that `node` names. Without `node`, prints the state of the succession.
 pub(super) async fn run(
     selector: &NodeSelector,
     out: &Out,
@@ -33,13 +36,15 @@ async fn show(client: &Client, out: &Out) -> CliResult<()> {
 /// Accepts the member that `text` names as the successor of the admins.
 async fn accept(client: &Client, out: &Out, text: &str) -> CliResult<()> {
     let node = find_node::member(client, text).await?;
-    let next = if client.request(&GetStatus {}).await?.node == node {
+    let this_node = client.request(&GetStatus {}).await?.node;
+    let next = if node == this_node {
         "run this command on every other member too, then remove the lost admins"
     } else {
         "its changes as an admin arrive in a moment"
     };
-    let text = format!("accepted {text} as an admin on this node; {next}");
-    client.change(out, &AcceptSuccessor { node }, &text).await
+
+    let confirmation = format!("accepted {text} as an admin on this node; {next}");
+    client.change(out, &AcceptSuccessor { node }, &confirmation).await
 }
 
 /// Returns the error for a command that lacks `--yes`.
@@ -56,9 +61,14 @@ fn succession_text(view: &SuccessionView, names: &NodeNameTable) -> String {
     } else {
         "the cluster has an admin"
     };
-    let claims =
-        view.claimants.iter().map(|node| format!("{} has made itself an admin", names.of(*node)));
-    let pending = view.unconfirmed.iter();
-    let pending = pending.map(|node| format!("{} has not accepted this node yet", names.of(*node)));
-    [state.to_owned()].into_iter().chain(claims).chain(pending).collect::<Vec<_>>().join("\n")
+
+    let mut lines = vec![state.to_owned()];
+    for node in &view.claimants {
+        lines.push(format!("{} has made itself an admin", names.of(*node)));
+    }
+    for node in &view.unconfirmed {
+        lines.push(format!("{} has not accepted this node yet", names.of(*node)));
+    }
+
+    lines.join("\n")
 }

@@ -1,4 +1,4 @@
-//! Versions of Covey on the members.
+//! Finds the members that run an older version of Covey, for a hint below the table of nodes.
 
 use covey_node_logic::node::NodeView;
 
@@ -8,7 +8,7 @@ pub(super) fn behind_line(nodes: &[NodeView]) -> Option<String> {
     describe_behind(&members)
 }
 
-/// Describes members by name and version. An unknown version is empty.
+/// Builds that line from pairs of a member's name and version. An unknown version is empty.
 fn describe_behind(members: &[(&str, &str)]) -> Option<String> {
     let (_, newest) = members.iter().max_by_key(|(_, version)| numbers(version))?;
     let behind: Vec<String> = members
@@ -16,11 +16,14 @@ fn describe_behind(members: &[(&str, &str)]) -> Option<String> {
         .filter(|(_, version)| !version.is_empty() && numbers(version) < numbers(newest))
         .map(|(name, version)| format!("{name} ({version})"))
         .collect();
-    (!behind.is_empty()).then(|| {
-        format!("Behind version {newest}: {}. Update one computer at a time.", behind.join(", "))
-    })
+    if behind.is_empty() {
+        return None;
+    }
+
+    Some(format!("Behind version {newest}: {}. Update one computer at a time.", behind.join(", ")))
 }
 
+/// Splits a version into its numbers, so that `0.10` compares as newer than `0.9`.
 fn numbers(version: &str) -> Vec<u64> {
     version.split('.').map_while(|part| part.parse().ok()).collect()
 }

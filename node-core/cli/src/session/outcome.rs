@@ -1,4 +1,7 @@
-//! Exit code of a command that has waited for a session: 0 only if a script may continue.
+//! Decides the exit code of a command that has waited for a session.
+//!
+//! Scripts use a session as a gate before their next step. The exit code is therefore 0 only if
+//! the session has reached a result, and that result counts as consent.
 
 use covey_cluster_logic::sessions::{ParticipantKind, SessionEnd, SessionView};
 use serde_json::Value;
@@ -11,20 +14,25 @@ const REJECTIONS: [&str; 2] = ["reject", "no"];
 /// Returns an error unless the session has ended with a decision that lets a script continue.
 pub(super) fn check_result(view: &SessionView) -> CliResult<()> {
     let options: Vec<&str> = view.tally.rows.iter().map(|row| row.label.as_str()).collect();
-    check_end(view.row.id, view.end.as_ref(), has_people(view).then_some(options.as_slice()))
+    let people_options = if has_people(view) { Some(options.as_slice()) } else { None };
+    check_end(view.row.id, view.end.as_ref(), people_options)
 }
 
 pub(super) fn has_people(view: &SessionView) -> bool {
-    let mut participants = view.participants.iter();
-    participants.any(|participant| matches!(participant.kind, Some(ParticipantKind::Person { .. })))
+    view.participants
+        .iter()
+        .any(|participant| matches!(participant.kind, Some(ParticipantKind::Person { .. })))
 }
 
 /// Returns `true` for an answer such as "reject" or "No, wait".
 pub(crate) fn is_rejection(answer: &str) -> bool {
-    answer.split([',', '.', '!', ':']).next().is_some_and(|start| is_one_of(start, REJECTIONS))
+    let first_clause = answer.split([',', '.', '!', ':']).next().unwrap_or_default();
+    is_one_of(first_clause, REJECTIONS)
 }
 
-/// `people_options` has the options of a vote with people; it is `None` without people.
+/// Turns the end of a session into the result of the command.
+///
+/// `people_options` lists the options of the vote if people take part, and is `None` otherwise.
 fn check_end(
     session: u64,
     end: Option<&SessionEnd>,
@@ -41,15 +49,25 @@ fn check_end(
     }
 }
 
+/// Returns `true` if `result`, the JSON result of a session, lets a script continue.
 fn is_consent(result: &str, people_options: Option<&[&str]>) -> bool {
     let result: Value = serde_json::from_str(result).unwrap_or_default();
-    let field = |name: &str| result.get(name).and_then(Value::as_str);
-    let Some(options) = people_options else { return !field("winner").is_some_and(is_rejection) };
-    let Some(winner) = field("winner") else { return !field("text").is_some_and(is_rejection) };
+    let winner = result.get("winner").and_then(Value::as_str);
 
-    // People may refuse in any words, such as "abort" or "later", so only one option is consent.
-    let approval = options.iter().find(|option| is_one_of(option, APPROVALS));
-    approval.or_else(|| options.iter().find(|option| !is_rejection(option))) == Some(&winner)
+    // Among agents and models, everything but an explicit rejection is consent.
+    let Some(options) = people_options else { return !winner.is_some_and(is_rejection) };
+    let Some(winner) = winner else {
+        let text = result.get("text").and_then(Value::as_str);
+        return !text.is_some_and(is_rejection);
+    };
+
+    // People may refuse in any words, such as "abort" or "later", so only one option is consent:
+    // the explicit approval, or else the first option that is not a rejection.
+    let consenting_option = options
+        .iter()
+        .find(|option| is_one_of(option, APPROVALS))
+        .or_else(|| options.iter().find(|option| !is_rejection(option)));
+    consenting_option == Some(&winner)
 }
 
 fn is_one_of(answer: &str, words: [&str; 2]) -> bool {

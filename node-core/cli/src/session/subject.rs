@@ -1,4 +1,7 @@
-//! Subject of a session, from the command line and a file or standard input.
+//! Reads the subject of a session, which is the text that its participants are asked about.
+//!
+//! The subject comes from the command line, followed by a file or standard input. A short subject
+//! travels within the request; a long one is uploaded to the node first.
 
 use std::{
     fs::File,
@@ -40,11 +43,13 @@ pub(super) async fn read(
     let document = read_document(out, args).await?;
     let has_document = document.is_some();
     let document = document.unwrap_or_default();
+
     let separator = if document.is_empty() || about.is_empty() { "" } else { "\n\n" };
     let text = format!("{about}{separator}{document}");
     if text.len() <= MAX_INLINE_LEN {
         return Ok(Subject { text, stored: None, has_document });
     }
+
     let upload = client.store_files(move |archive| {
         let mut header = Header::new_gnu();
         header.set_mode(0o600);
@@ -57,34 +62,45 @@ pub(super) async fn read(
 /// Returns the text of the file or of standard input; `None` without either.
 async fn read_document(out: &Out, args: SubjectArgs) -> CliResult<Option<String>> {
     let bytes = if let Some(path) = args.file {
-        let bytes = File::open(&path).and_then(read_bounded);
-        bytes
+        File::open(&path)
+            .and_then(read_bounded)
             .map_err(|error| CliError::Usage(format!("cannot read {}: {error}", path.display())))?
     } else if has_input() && !args.no_input {
-        let mut task = spawn_blocking(|| read_bounded(io::stdin().lock()));
-        let result = match timeout(INPUT_NOTE_DELAY, &mut task).await {
-            Ok(result) => result,
-            Err(_) => {
-                out.note("waiting for the end of standard input; `-n` sends none ...");
-                task.await
-            }
-        };
-        let read_error = |source| CliError::Io { what: "read standard input", source };
-        result.map_err(io::Error::other).flatten().map_err(read_error)?
+        read_standard_input(out)
+            .await
+            .map_err(|source| CliError::Io { what: "read standard input", source })?
     } else {
         return Ok(None);
     };
+
     if bytes.len() > StoredSubject::MAX_BYTES {
         let max_mib = StoredSubject::MAX_BYTES >> 20;
         return Err(CliError::Usage(format!(
             "the subject has more than {max_mib} MiB: divide it among several sessions"
         )));
     }
-    let not_text = |_| CliError::Usage("the subject is not a text in UTF-8".to_owned());
-    String::from_utf8(bytes).map(Some).map_err(not_text)
+
+    match String::from_utf8(bytes) {
+        Ok(text) => Ok(Some(text)),
+        Err(_) => Err(CliError::Usage("the subject is not a text in UTF-8".to_owned())),
+    }
 }
 
-/// Reads at most one byte more than a subject may have.
+/// Reads standard input, and explains the wait if the input does not end soon.
+async fn read_standard_input(out: &Out) -> io::Result<Vec<u8>> {
+    let mut task = spawn_blocking(|| read_bounded(io::stdin().lock()));
+    let joined = match timeout(INPUT_NOTE_DELAY, &mut task).await {
+        Ok(joined) => joined,
+        Err(_) => {
+            out.note("waiting for the end of standard input; `-n` sends none ...");
+            task.await
+        }
+    };
+
+    joined.map_err(io::Error::other)?
+}
+
+/// Reads at most one byte more than a subject may have, so that the caller can detect the excess.
 fn read_bounded(source: impl Read) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
     source.take(StoredSubject::MAX_BYTES as u64 + 1).read_to_end(&mut bytes)?;

@@ -1,4 +1,8 @@
 //! Single containers and their volumes, for `covey start --image`.
+//!
+//! A single container runs as a *standalone* project, which is a stack with one service. Its named
+//! volumes live in the agent's data folder and move with it, whereas an *external* volume belongs
+//! to Docker or Podman.
 
 use std::{collections::BTreeSet, path::Path};
 
@@ -21,6 +25,7 @@ pub(super) fn runtime(mut service: ProjectService, args: &StartArgs) -> CliResul
                 format!("`--external-volume` needs a name that no `--volume` has, not {name}");
             return Err(CliError::Usage(text));
         }
+
         external_volumes.insert(name.to_owned());
     }
     service.volumes.extend_from_slice(&args.external_volume);
@@ -34,12 +39,10 @@ pub(super) fn runtime(mut service: ProjectService, args: &StartArgs) -> CliResul
 
 /// Returns the names of the volumes in the data folder of a single container.
 pub(super) fn data_volumes(spec: &AgentSpec) -> BTreeSet<&str> {
-    if let Runtime::Project(project) = &spec.runtime
-        && project.standalone
-    {
-        return project.data_volumes();
+    match &spec.runtime {
+        Runtime::Project(project) if project.standalone => project.data_volumes(),
+        _ => BTreeSet::new(),
     }
-    BTreeSet::new()
 }
 
 /// Checks that the folder of `--data-from` has files for a volume.
@@ -57,8 +60,8 @@ pub(super) fn check_seed(spec: &AgentSpec, folder: &Path) -> CliResult<()> {
     )))
 }
 
-/// Describes each named volume, which a user of `docker run` may take for a volume of the engine,
-/// and the places that have no snapshots.
+/// Explains each named volume, because a user of `docker run` may mistake it for a volume of
+/// Docker. Also names the files that get no snapshots.
 pub(crate) fn describe_volumes(spec: &AgentSpec) -> Vec<String> {
     let mut lines = Vec::new();
     for name in data_volumes(spec) {
@@ -76,5 +79,6 @@ pub(crate) fn describe_volumes(spec: &AgentSpec) -> Vec<String> {
             spec.name
         ));
     }
+
     lines
 }

@@ -1,4 +1,6 @@
-//! Folders that travel with a program.
+//! Sends whole folders with a program, for `covey start --file FOLDER`.
+//!
+//! The user is told what is sent, because a folder easily includes something private or useless.
 
 use std::{
     mem,
@@ -33,26 +35,38 @@ fn describe(spec: &AgentSpec, folders: &[PathBuf]) -> Vec<String> {
     let Runtime::Program(Program { command, folder: None, .. }) = &spec.runtime else {
         return Vec::new();
     };
+
     let mut lines = Vec::new();
     for folder in folders {
         lines.push(format!("folder of {}: {}", spec.name, folder.display()));
-        for (name, reason) in HAZARDS.iter().filter(|(name, _)| folder.join(name).exists()) {
-            lines.push(format!("warning: {} is sent too: {reason}", folder.join(name).display()));
+        for (name, reason) in HAZARDS {
+            let entry = folder.join(name);
+            if entry.exists() {
+                lines.push(format!("warning: {} is sent too: {reason}", entry.display()));
+            }
         }
     }
+
     let sent: Vec<PathBuf> = folders.iter().filter_map(|path| path.canonicalize().ok()).collect();
-    let is_left_out = |word: &&String| {
-        let path = Path::new(word);
-        let is_unsent = |real: PathBuf| !sent.iter().any(|folder| real.starts_with(folder));
-        path.is_relative()
-            && path.file_name().is_some()
-            && path.is_dir()
-            && path.canonicalize().is_ok_and(is_unsent)
-    };
-    for word in command.iter().skip(1).filter(is_left_out) {
-        lines.push(format!("the folder {word} is not sent; `--file {word}` sends it"));
+    for word in command.iter().skip(1) {
+        if is_unsent_folder(Path::new(word), &sent) {
+            lines.push(format!("the folder {word} is not sent; `--file {word}` sends it"));
+        }
     }
+
     lines
+}
+
+/// Returns `true` if `path` is the relative path of a folder outside all `sent` folders, whose
+/// paths must be canonical.
+fn is_unsent_folder(path: &Path, sent: &[PathBuf]) -> bool {
+    let names_folder = path.is_relative() && path.file_name().is_some() && path.is_dir();
+    if !names_folder {
+        return false;
+    }
+
+    let Ok(real_path) = path.canonicalize() else { return false };
+    !sent.iter().any(|folder| real_path.starts_with(folder))
 }
 
 /// Adds the folders among `paths` to the files of a program, and lists them. Small folders become
@@ -64,21 +78,27 @@ pub(crate) async fn send(
     paths: &[String],
 ) -> CliResult<()> {
     let folders = among(paths);
-    describe(spec, &folders).iter().for_each(|line| out.note(line));
+    for line in describe(spec, &folders) {
+        out.note(&line);
+    }
     if folders.is_empty() {
         return Ok(());
     }
+
     let Runtime::Program(program @ Program { folder: None, .. }) = &mut spec.runtime else {
         let text = "`--file` needs a program that runs without `--folder` and `--image`";
         return Err(CliError::Usage(text.to_owned()));
     };
     check_paths(&folders)?;
+
     let files = mem::take(&mut program.files);
     let upload = client.store_files(move |archive| {
         pack(archive, &folders)?;
         append_files(archive, &files)
     });
     let tree = Some(upload.await?.id);
+
+    // The node decides whether the upload is small enough to go into the specification.
     let request = PackAgentFiles { tree, files: Vec::new(), paths: Vec::new() };
     let PackedFiles { files, tree } = client.request(&request).await?;
     program.files = files;

@@ -43,19 +43,25 @@ impl DataArgs {
             ("max-loss", self.max_loss.is_some()),
             ("unattended", self.unattended),
         ];
-        options.into_iter().find_map(|(name, is_stated)| is_stated.then_some(name))
+
+        let (name, _) = options.into_iter().find(|(_, is_stated)| *is_stated)?;
+        Some(name)
     }
 
     /// Returns a data folder with the stated options.
     pub(crate) fn folder(&self) -> DataFolder {
         let default = DataFolder::default();
-        let seconds = |span: Option<Duration>, default| span.map_or(default, |span| span.as_secs());
+
         DataFolder {
-            copy_every_s: seconds(self.copy_every, default.copy_every_s),
+            copy_every_s: seconds_or(self.copy_every, default.copy_every_s),
             exclude: self.exclude.clone(),
-            takeover_after_s: seconds(self.takeover_after, default.takeover_after_s),
-            max_loss_s: seconds(self.max_loss, default.max_loss_s),
+            takeover_after_s: seconds_or(self.takeover_after, default.takeover_after_s),
+            max_loss_s: seconds_or(self.max_loss, default.max_loss_s),
             unattended: self.unattended,
         }
     }
+}
+
+fn seconds_or(span: Option<Duration>, default: u64) -> u64 {
+    span.map_or(default, |span| span.as_secs())
 }

@@ -46,6 +46,7 @@ impl PlaceArgs {
         }
         placement.shared_folders |= self.shared_folders;
         placement.capabilities.extend(self.needs.iter().cloned());
+
         if let Some(replicas) = self.replicas {
             spec.replicas = replicas;
         }
@@ -58,13 +59,15 @@ impl PlaceArgs {
 
 /// Parses `AGENT`, or `AGENT=ignore`, `=stop` or `=restart`.
 fn dependency(text: &str) -> Result<Dependency, String> {
-    let (on, loss) = match text.split_once('=') {
-        None | Some((_, "ignore")) => (text.split('=').next().unwrap_or(text), OnLoss::Ignore),
-        Some((on, "stop")) => (on, OnLoss::Stop),
-        Some((on, "restart")) => (on, OnLoss::Restart),
-        Some(_) => return Err("expected ignore, stop or restart after =".to_owned()),
+    let (agent, reaction) = text.split_once('=').unwrap_or((text, "ignore"));
+    let loss = match reaction {
+        "ignore" => OnLoss::Ignore,
+        "stop" => OnLoss::Stop,
+        "restart" => OnLoss::Restart,
+        _ => return Err("expected ignore, stop or restart after =".to_owned()),
     };
-    let on = on.parse().map_err(|error: covey_types::ids::IdError| error.to_string())?;
+
+    let on = agent.parse().map_err(|error: covey_types::ids::IdError| error.to_string())?;
     Ok(Dependency { on, loss })
 }
 

@@ -92,8 +92,10 @@ pub(crate) enum VariableVerb {
 
 /// Parses a range of integers.
 fn parse_range(text: &str) -> Result<ValueRule, String> {
-    let syntax_error = || "expected two whole numbers, like 1..10".to_owned();
-    let (min, max) = text.split_once("..").ok_or_else(syntax_error)?;
-    let parse_bound = |text: &str| text.parse::<i64>().map_err(|_| syntax_error());
-    Ok(ValueRule::Integer { min: parse_bound(min)?, max: parse_bound(max)? })
+    const EXPECTED: &str = "expected two whole numbers, like 1..10";
+
+    let (min, max) = text.split_once("..").ok_or(EXPECTED)?;
+    let min = min.parse::<i64>().map_err(|_| EXPECTED)?;
+    let max = max.parse::<i64>().map_err(|_| EXPECTED)?;
+    Ok(ValueRule::Integer { min, max })
 }

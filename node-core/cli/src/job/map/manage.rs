@@ -1,4 +1,6 @@
-//! Implements `covey job map`.
+//! Implements `covey job map`, which lists and controls maps.
+//!
+//! A map is a set of jobs that were started together, one for each input.
 
 use std::time::Duration;
 
@@ -20,20 +22,27 @@ use crate::{
 pub(crate) async fn run(client: &Client, out: &Out, verb: MapVerb) -> CliResult<()> {
     match verb {
         MapVerb::Ls => client.show(out, &ListMaps {}, |maps| map_table(maps)).await?,
-        MapVerb::Wait { map } => wait(client, out, &find(client, &map).await?).await?,
+        MapVerb::Wait { map } => {
+            let view = find(client, &map).await?;
+            wait(client, out, &view).await?;
+        }
         MapVerb::Cancel { map } => {
-            client.request(&CancelMap { map: find(client, &map).await?.id }).await?;
+            let id = find(client, &map).await?.id;
+            client.request(&CancelMap { map: id }).await?;
             out.done(&format!("cancelled {map}"));
         }
         MapVerb::Resume { map } => {
-            client.request(&ResumeMap { map: find(client, &map).await?.id }).await?;
+            let id = find(client, &map).await?.id;
+            client.request(&ResumeMap { map: id }).await?;
             out.done(&format!("resumed {map}"));
         }
         MapVerb::Repeat { map } => {
-            let started = client.request(&RepeatMap { map: find(client, &map).await?.id }).await?;
+            let id = find(client, &map).await?.id;
+            let started = client.request(&RepeatMap { map: id }).await?;
             out.result(&started, || format!("started {map} again, with the id {}", started.map));
         }
     }
+
     Ok(())
 }
 
@@ -59,8 +68,10 @@ async fn wait(client: &Client, out: &Out, map: &MapView) -> CliResult<()> {
             | JobReply::Detached(_)
             | JobReply::Error(_) => return Err(CliError::MalformedResponse(None)),
         }
+
         output.print(&mut socket).await?;
     }
+
     output.finish(&mut socket).await
 }
 
@@ -71,22 +82,23 @@ async fn find(client: &Client, text: &str) -> CliResult<MapView> {
     map.ok_or_else(|| CliError::Failed(format!("there is no map {text}")))
 }
 
+fn map_row(map: &MapView) -> Vec<String> {
+    let remaining = map.remaining_ms.map(Duration::from_millis);
+    vec![
+        map.id.to_string(),
+        map.name.clone(),
+        format!("{}/{}", map.succeeded, map.total),
+        map.running.values().sum::<usize>().to_string(),
+        map.queued.to_string(),
+        map.failed.to_string(),
+        map.cancelled.to_string(),
+        text::or_dash(remaining.map(text::span)),
+        text::format_time(map.at),
+    ]
+}
+
 fn map_table(maps: &[MapView]) -> String {
-    let row = |map: &MapView| {
-        let remaining = map.remaining_ms.map(Duration::from_millis);
-        vec![
-            map.id.to_string(),
-            map.name.clone(),
-            format!("{}/{}", map.succeeded, map.total),
-            map.running.values().sum::<usize>().to_string(),
-            map.queued.to_string(),
-            map.failed.to_string(),
-            map.cancelled.to_string(),
-            remaining.map_or_else(|| "-".to_owned(), text::span),
-            text::format_time(map.at),
-        ]
-    };
-    let rows: Vec<_> = maps.iter().map(row).collect();
+    let rows: Vec<_> = maps.iter().map(map_row).collect();
     let head = [
         ">ID",
         "NAME",

@@ -1,6 +1,9 @@
 //! Prints the results of a map in the order of its arguments, and downloads their files.
+//!
+//! A map runs one job for each argument. The jobs end in any order, so each result is held back
+//! until all earlier results are printed.
 
-use std::{collections::BTreeMap, ffi::OsStr, path::Path};
+use std::{collections::BTreeMap, ffi::OsStr};
 
 use covey_cluster_logic::tasks::JobView;
 use covey_node::work::maps::{Downloads, FetchPattern, MapCommand};
@@ -10,7 +13,10 @@ use indicatif::{ProgressBar, ProgressStyle};
 use crate::{
     CliError, CliResult,
     client::Client,
-    job::{describe_exit, describe_failure, describe_missing_files, download, socket::JobSocket},
+    job::{
+        describe_exit, describe_failure, describe_missing_files, download,
+        patterns_in_current_folder, socket::JobSocket,
+    },
     out::{Out, failure},
 };
 
@@ -36,6 +42,7 @@ pub(super) struct MapOutput<'a> {
 }
 
 impl<'a> MapOutput<'a> {
+    /// Creates the output of a map that this command has started and follows.
     pub(super) fn attached(client: &'a Client, out: &'a Out, command: &'a MapCommand) -> Self {
         let output = Self::detached(client, out, command.count());
         Self { command: Some(command), downloads: Downloads::begin(), ..output }
@@ -58,8 +65,11 @@ impl<'a> MapOutput<'a> {
         }
     }
 
+    /// Records the result of the job at `index`, to be printed when its turn comes.
     pub(super) fn add(&mut self, index: usize, result: CliResult<JobView>) {
-        self.failed_count += usize::from(!result.as_ref().is_ok_and(is_success));
+        if !result.as_ref().is_ok_and(is_success) {
+            self.failed_count += 1;
+        }
         self.ended.insert(index, result);
     }
 
@@ -88,6 +98,7 @@ impl<'a> MapOutput<'a> {
             // A map may be cancelled between two jobs, and is incomplete even then.
             self.failed_count = self.failed_count.max(1);
         } else if unfinished_count > 0 && !self.out.closed() {
+            // Neither a cancellation nor a failure explains why jobs are missing.
             if self.failed_count == 0 {
                 return Err(CliError::Lost);
             }
@@ -95,31 +106,43 @@ impl<'a> MapOutput<'a> {
                 .note(&format!("covey: stopped after a failure: {rest}; `--keep-going` runs all"));
         }
 
-        match u8::try_from(self.failed_count.min(MAX_EXIT_CODE)) {
-            Ok(0) => Ok(()),
-            exit_code => Err(CliError::Exit(exit_code.unwrap_or(u8::MAX))),
+        if self.failed_count == 0 {
+            return Ok(());
         }
+        let exit_code = u8::try_from(self.failed_count.min(MAX_EXIT_CODE)).unwrap_or(u8::MAX);
+        Err(CliError::Exit(exit_code))
     }
 
     fn show_progress(&mut self) {
         let bar = self.progress.get_or_insert_with(|| {
-            let style = ProgressStyle::with_template("{bar:20} {pos} of {len} jobs ended, {msg}");
-            let style = style.unwrap_or_else(|_| ProgressStyle::default_bar());
+            let style = ProgressStyle::with_template("{bar:20} {pos} of {len} jobs ended, {msg}")
+                .unwrap_or_else(|_| ProgressStyle::default_bar());
             ProgressBar::new(self.total as u64).with_style(style)
         });
-        bar.update(|state| state.set_pos((self.printed_count + self.ended.len()) as u64));
+
+        let ended_count = self.printed_count + self.ended.len();
+        bar.update(|state| state.set_pos(ended_count as u64));
         bar.set_message(format!("{} failed", self.failed_count));
     }
 
+    /// Prints the output or the failure of one job, and downloads its files.
     async fn print_one(
         &mut self,
         socket: &mut JobSocket,
         index: usize,
         result: CliResult<JobView>,
     ) -> CliResult<()> {
+        // Clear the progress line, so that it does not mix with the output.
         self.progress = None;
         self.printed_count += 1;
-        let Ok(view) = result.inspect_err(|error| self.out.error(error)) else { return Ok(()) };
+
+        let view = match result {
+            Ok(view) => view,
+            Err(error) => {
+                self.out.error(&error);
+                return Ok(());
+            }
+        };
 
         if self.out.json {
             self.out.json_line(&view);
@@ -128,25 +151,33 @@ impl<'a> MapOutput<'a> {
             self.out.note(&format!("covey: {}", describe_failure(&view)));
             return Ok(());
         };
-        if !self.out.json && result.out.is_some() {
-            socket.print(self.out, view.job, false).await?;
-        } else if !self.out.json {
-            self.out.job_output(JobStream::Stdout, result.stdout.as_bytes());
-            self.out.job_output(JobStream::Stderr, result.stderr.as_bytes());
+
+        if !self.out.json {
+            if result.out.is_some() {
+                // The output is stored apart from the result, so the node has to send it.
+                socket.print(self.out, view.job, false).await?;
+            } else {
+                self.out.job_output(JobStream::Stdout, result.stdout.as_bytes());
+                self.out.job_output(JobStream::Stderr, result.stderr.as_bytes());
+            }
         }
 
         if !result.exit.is_success() {
-            let (input, end) = (self.describe_input(index), describe_exit(result.exit));
+            let input = self.describe_input(index);
+            let end = describe_exit(result.exit);
             self.out.note(&format!("covey: job {} for {input} {end}", view.job));
         }
         if let Some(text) = describe_missing_files(&view) {
             self.out.note(&text);
         }
+
         let patterns = self.patterns(index, &view)?;
         if let Err(error) = download::fetch(self.client, &self.downloads, &view, &patterns).await {
             self.out.note(&failure(&error));
             // A job that failed by itself is counted already.
-            self.failed_count += usize::from(is_success(&view));
+            if is_success(&view) {
+                self.failed_count += 1;
+            }
         }
         Ok(())
     }
@@ -161,14 +192,12 @@ impl<'a> MapOutput<'a> {
     fn patterns(&self, index: usize, view: &JobView) -> CliResult<Vec<FetchPattern>> {
         match self.command {
             Some(command) => Ok(command.job(index)?.fetch),
-            None => {
-                let patterns = view.spec.fetch.iter();
-                patterns.map(|pattern| Ok(FetchPattern::new(pattern, Path::new("."))?)).collect()
-            }
+            None => patterns_in_current_folder(&view.spec.fetch),
         }
     }
 }
 
+/// Returns `true` if the program has succeeded, and has left files if any were requested.
 fn is_success(view: &JobView) -> bool {
     view.result.as_ref().is_some_and(|result| result.exit.is_success())
         && describe_missing_files(view).is_none()
