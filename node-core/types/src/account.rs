@@ -1,4 +1,7 @@
-//! Accounts of the ledger.
+//! Accounts of the ledger, between which credits move.
+//!
+//! An account is written as text in human-readable formats such as JSON, and as a compact enum in
+//! binary formats.
 
 use std::{fmt, str::FromStr};
 
@@ -67,12 +70,12 @@ impl FromStr for Account {
             "escrow" => return Ok(Self::Escrow),
             _ => {}
         }
+
         match text.split_once('/') {
-            Some(("owner", node)) => node.parse().ok().map(Self::Owner),
-            Some(("agent", name)) => Name::new(name).ok().map(Self::Agent),
-            _ => None,
+            Some(("owner", node)) => node.parse().map(Self::Owner).map_err(|_| AccountError),
+            Some(("agent", name)) => Name::new(name).map(Self::Agent).map_err(|_| AccountError),
+            _ => Err(AccountError),
         }
-        .ok_or(AccountError)
     }
 }
 
@@ -92,14 +95,15 @@ impl Serialize for Account {
         if serializer.is_human_readable() {
             return serializer.collect_str(self);
         }
-        match self {
+
+        let compact = match self {
             Self::Issue => Compact::Issue,
             Self::Fees => Compact::Fees,
             Self::Escrow => Compact::Escrow,
             Self::Owner(node) => Compact::Owner(*node),
             Self::Agent(name) => Compact::Agent(name.clone()),
-        }
-        .serialize(serializer)
+        };
+        compact.serialize(serializer)
     }
 }
 
@@ -109,6 +113,7 @@ impl<'de> Deserialize<'de> for Account {
             let text = <std::borrow::Cow<'de, str>>::deserialize(deserializer)?;
             return text.parse().map_err(D::Error::custom);
         }
+
         Ok(match Compact::deserialize(deserializer)? {
             Compact::Issue => Self::Issue,
             Compact::Fees => Self::Fees,

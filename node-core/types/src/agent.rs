@@ -1,4 +1,9 @@
 //! Agents: specification, desired state, and status of their instances.
+//!
+//! An agent is a program, a set of containers or a built-in service that the cluster keeps running
+//! under a name. Its [`AgentSpec`] describes what to run, and its [`Intent`] says whether it should
+//! run. Both are replicated to all nodes. The node that runs an instance reports the result as an
+//! [`AgentStatus`].
 
 pub mod address;
 pub(crate) mod blob;

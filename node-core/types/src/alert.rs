@@ -1,4 +1,7 @@
 //! Alert rules, and the subjects of alerts.
+//!
+//! An alert records that an [`AlertRule`] fires for a [`Subject`], such as a node or an agent. A
+//! rule is a built-in threshold, a threshold that a user has defined, or a kind of lasting problem.
 
 mod problem;
 
@@ -168,10 +171,13 @@ impl std::str::FromStr for AlertRule {
 
     fn from_str(name: &str) -> Result<Self, Self::Err> {
         let problem_rules = ProblemKind::ALL.iter().filter_map(|kind| kind.rule());
-        let builtin_rule =
-            Self::ALL.into_iter().chain(problem_rules).find(|rule| rule.name() == name);
-        let user_rule = || name.parse().ok().map(Self::Own);
-        builtin_rule.or_else(user_rule).ok_or_else(|| UnknownRule { name: name.to_owned() })
+        let mut builtin_rules = Self::ALL.into_iter().chain(problem_rules);
+        if let Some(rule) = builtin_rules.find(|rule| rule.name() == name) {
+            return Ok(rule);
+        }
+
+        // Any other valid name may be a rule that a user has defined.
+        name.parse().map(Self::Own).map_err(|_| UnknownRule { name: name.to_owned() })
     }
 }
 

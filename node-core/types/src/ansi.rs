@@ -23,8 +23,9 @@ impl Perform for PlainText {
 /// Standard Annex 9). Tabs and line feeds do not count.
 #[must_use]
 pub fn is_control(character: char) -> bool {
-    character.is_control() && !matches!(character, '\t' | '\n')
-        || matches!(character, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
+    let steers_terminal = character.is_control() && !matches!(character, '\t' | '\n');
+    let changes_direction = matches!(character, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+    steers_terminal || changes_direction
 }
 
 /// Returns a text without its escape sequences, such as colours.
@@ -33,11 +34,13 @@ pub fn strip(text: &str) -> Cow<'_, str> {
     if !text.contains('\x1b') {
         return Cow::Borrowed(text);
     }
+
     let mut parser = Parser::<DefaultCharAccumulator>::default();
     let mut plain = PlainText(String::new());
     for byte in text.bytes() {
         parser.advance(&mut plain, byte);
     }
+
     Cow::Owned(plain.0)
 }
 

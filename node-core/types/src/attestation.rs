@@ -30,9 +30,11 @@ impl Attestation<'_> {
     /// Returns `true` if `node` signed the response.
     #[must_use]
     pub fn is_signed_by(&self, node: NodeId, node_signature: &NodeSignature) -> bool {
+        // The id of a node is its public key.
+        let Ok(key) = VerifyingKey::from_bytes(&node.0) else { return false };
+
         let signature = Signature::from_bytes(&node_signature.0);
-        VerifyingKey::from_bytes(&node.0)
-            .is_ok_and(|key| key.verify_strict(&self.digest(), &signature).is_ok())
+        key.verify_strict(&self.digest(), &signature).is_ok()
     }
 
     fn digest(&self) -> [u8; 32] {

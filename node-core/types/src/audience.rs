@@ -26,11 +26,15 @@ impl Audience {
     /// Observers belong to no audience, and the owner counts only as an operator or admin.
     #[must_use]
     pub fn includes(&self, owner: NodeId, node: NodeId, role: Option<Role>) -> bool {
-        let is_operator = role >= Some(Role::Operator);
+        let Some(role) = role else { return false };
+        let is_operator = role >= Role::Operator;
+
         match self {
             Self::Operators => is_operator,
             Self::Only(nodes) => {
-                is_operator && node == owner || role >= Some(Role::Worker) && nodes.contains(&node)
+                let is_owner = is_operator && node == owner;
+                let is_listed = role >= Role::Worker && nodes.contains(&node);
+                is_owner || is_listed
             }
         }
     }

@@ -4,8 +4,12 @@
 //! cluster id is enough to verify a certificate, without a directory, and any admin can admit a
 //! node while the founder is offline.
 //!
-//! A member that succeeds lost admins signs a link for itself. Any member can do that, so such a
-//! **succession** grants nothing until [`Revocations::accept_successions`] is called for it.
+//! If all admins are lost, a member can make itself an admin by signing a link for itself. Any
+//! member can do that, so such a **succession** grants nothing until
+//! [`Revocations::accept_successions`] is called for it.
+//!
+//! A **limit** takes a role away again. It is either a [`Revocation`] by an admin, or the
+//! [`Departure`] of a node that leaves by itself.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -169,7 +173,9 @@ impl Certificate {
         expires: Option<Wall>,
     ) -> Self {
         let link = Link::sign(key, self.cluster, node, role, serial, issued, expires);
-        let links = self.links.iter().cloned().chain([link]).collect();
+        let mut links = self.links.clone();
+        links.push(link);
+
         Self { cluster: self.cluster, links }
     }
 
@@ -247,7 +253,7 @@ impl Certificate {
         self.verify_with(&mut VerifiedLinks::default(), cluster, now)
     }
 
-    /// Verifies the chain like [`Self::verify`], but skips the signatures cached in `verified_links`.
+    /// Verifies the chain like [`Self::verify`], but skips the signatures in `verified_links`.
     ///
     /// # Errors
     ///
@@ -264,6 +270,9 @@ impl Certificate {
         if self.links.is_empty() || self.links.len() > Self::MAX_LINKS {
             return Err(CertificateError::Length(self.links.len()));
         }
+
+        // Each link must be signed by the subject of the previous link, and the first link by the
+        // cluster key.
         let mut issuer = cluster.0;
         let mut holder = None;
         for link in &self.links {
@@ -276,13 +285,16 @@ impl Certificate {
             {
                 return Err(CertificateError::IssuerNotAdmin(node));
             }
+
             link.verify(verified_links, cluster)?;
             if link.expires.is_some_and(|expires| now > expires) {
                 return Err(CertificateError::Expired);
             }
+
             issuer = link.node.0;
             holder = Some((link.node, link.role));
         }
+
         holder.ok_or(CertificateError::Length(0))
     }
 }
@@ -292,20 +304,28 @@ impl Revocations {
     /// `None` if the certificate is void.
     #[must_use]
     pub fn role(&self, certificate: &Certificate) -> Option<Role> {
-        let has_left = self.has_left(certificate.node()?);
-        self.role_before_departure(certificate).filter(|_| !has_left)
+        if self.has_left(certificate.node()?) {
+            return None;
+        }
+        self.role_before_departure(certificate)
     }
 
     /// Returns the role like [`Self::role`], as if the holder had not left.
     #[must_use]
     pub fn role_before_departure(&self, certificate: &Certificate) -> Option<Role> {
-        let is_link_valid = |(issuer, link): (NodeId, &Link)| {
-            let id = || link.id(certificate.cluster);
-            self.valid_links(issuer).is_none_or(|ids| ids.contains(&id()))
-                && (!link.is_succession() || self.is_accepted(issuer, &id()))
-        };
-        let holder_link =
-            certificate.links.last().filter(|_| certificate.issued_links().all(is_link_valid))?;
+        for (issuer, link) in certificate.issued_links() {
+            // If the issuer is no longer an admin, only the links that its limit lists stay valid.
+            if let Some(valid_ids) = self.valid_links(issuer)
+                && !valid_ids.contains(&link.id(certificate.cluster))
+            {
+                return None;
+            }
+            if link.is_succession() && !self.is_accepted(issuer, &link.id(certificate.cluster)) {
+                return None;
+            }
+        }
+
+        let holder_link = certificate.links.last()?;
         match self.limits.get(&holder_link.node) {
             Some(revocation) => revocation.role.map(|max_role| max_role.min(holder_link.role)),
             None => Some(holder_link.role),
@@ -313,7 +333,7 @@ impl Revocations {
     }
 
     /// Returns the certificate by which the holder is a member here; `None` if there is none. A
-    /// successor stays the member that it was until its succession is accepted.
+    /// successor keeps its former role until its succession is accepted.
     #[must_use]
     pub fn valid_part(&self, certificate: &Certificate) -> Option<Certificate> {
         let parts = [certificate.clone(), certificate.before_succession()];
@@ -328,9 +348,11 @@ impl Revocations {
 
     /// Accepts the successions in the chain of `certificate`.
     pub fn accept_successions(&mut self, certificate: &Certificate) {
-        let successions = certificate.links.iter().filter(|link| link.is_succession());
-        self.successions
-            .extend(successions.map(|link| (link.id(certificate.cluster), link.clone())));
+        for link in &certificate.links {
+            if link.is_succession() {
+                self.successions.insert(link.id(certificate.cluster), link.clone());
+            }
+        }
     }
 
     /// Returns the successions that were accepted here.
@@ -340,10 +362,13 @@ impl Revocations {
 
     /// Returns the links of `issuer` that stay valid; `None` if all do.
     fn valid_links(&self, issuer: NodeId) -> Option<&BTreeSet<LinkId>> {
-        match self.limits.get(&issuer).filter(|limit| limit.role != Some(Role::Admin)) {
-            Some(limit) => Some(&limit.valid_links),
-            None => self.departures.get(&issuer).map(|departure| &departure.valid_links),
+        if let Some(limit) = self.limits.get(&issuer)
+            && limit.role != Some(Role::Admin)
+        {
+            return Some(&limit.valid_links);
         }
+
+        self.departures.get(&issuer).map(|departure| &departure.valid_links)
     }
 
     /// Returns `true` if no limit keeps the node from being an admin.
@@ -352,14 +377,18 @@ impl Revocations {
         self.valid_links(node).is_none()
     }
 
-    /// Returns `true` if a limit keeps a write of `writer` that requires `role`.
+    /// Returns `true` if the write `id`, which requires `role`, stays valid although `writer` was
+    /// revoked or has left.
     #[must_use]
     pub fn keeps(&self, writer: NodeId, role: Role, id: &WriteId) -> bool {
-        self.limits.get(&writer).is_some_and(|limit| limit.valid_writes.contains(id))
-            || self.departures.get(&writer).is_some_and(|departure| {
-                departure.valid_writes.contains(id)
-                    && self.role_before_departure(&departure.certificate) >= Some(role)
-            })
+        if self.limits.get(&writer).is_some_and(|limit| limit.valid_writes.contains(id)) {
+            return true;
+        }
+
+        // A node that leaves lists its writes itself, so they count only as far as its role went.
+        let Some(departure) = self.departures.get(&writer) else { return false };
+        departure.valid_writes.contains(id)
+            && self.role_before_departure(&departure.certificate) >= Some(role)
     }
 
     /// Returns `true` if the node was removed from the cluster.
@@ -403,9 +432,9 @@ impl Link {
             .update(&self.signed_bytes(cluster))
             .update(&self.signature.0)
             .finalize();
-        let mut id = LinkId::default();
-        id.iter_mut().zip(hash.as_bytes()).for_each(|(to, from)| *to = *from);
-        id
+
+        // The default is never used, because the hash is twice as long as an id.
+        hash.as_bytes().first_chunk().copied().unwrap_or_default()
     }
 
     fn sign(
@@ -418,8 +447,10 @@ impl Link {
         expires: Option<Wall>,
     ) -> Self {
         let issuer = key.verifying_key().to_bytes();
+        // The signed bytes do not include this placeholder.
         let signature = NodeSignature([0; 64]);
         let mut link = Self { node, role, serial, issued, expires, issuer, signature };
+
         link.signature = NodeSignature(key.sign(&link.signed_bytes(cluster)).to_bytes());
         link
     }
@@ -435,11 +466,12 @@ impl Link {
         if verified_links.0.contains(link_hash.as_bytes()) {
             return Ok(());
         }
+
+        let signature = Signature::from_bytes(&self.signature.0);
         VerifyingKey::from_bytes(&self.issuer)
-            .and_then(|key| {
-                key.verify_strict(&signed_bytes, &Signature::from_bytes(&self.signature.0))
-            })
-            .map_err(|_opaque: ed25519_dalek::SignatureError| CertificateError::BadSignature)?;
+            .and_then(|key| key.verify_strict(&signed_bytes, &signature))
+            .map_err(|_| CertificateError::BadSignature)?;
+
         verified_links.0.insert(*link_hash.as_bytes());
         Ok(())
     }
@@ -472,12 +504,10 @@ impl Serialize for NodeSignature {
 impl<'de> Deserialize<'de> for NodeSignature {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         use serde::de::Error as _;
+
         let bytes = Vec::<u8>::deserialize(deserializer)?;
         let length = bytes.len();
-        bytes
-            .try_into()
-            .map(Self)
-            .map_err(|_rejected: Vec<u8>| D::Error::invalid_length(length, &"64 bytes"))
+        bytes.try_into().map(Self).map_err(|_| D::Error::invalid_length(length, &"64 bytes"))
     }
 }
 

@@ -1,4 +1,4 @@
-//! Amounts of credits.
+//! Amounts of credits, the unit of the cluster's ledger. Credits are not money.
 
 mod ask;
 
@@ -60,7 +60,8 @@ impl Credits {
     /// Returns the sum; `None` above [`Self::MAX`].
     #[must_use]
     pub fn checked_add(self, other: Self) -> Option<Self> {
-        self.0.checked_add(other.0).and_then(|sum| Self::new(sum).ok())
+        let sum = self.0.checked_add(other.0)?;
+        Self::new(sum).ok()
     }
 
     /// Returns the difference; `None` below zero.

@@ -1,4 +1,8 @@
 //! Events: records of what happened, which services subscribe to and users read as the history.
+//!
+//! Each node numbers its own events in a log, and all members store all logs. The *reporting node*
+//! of an event is its [`EventRecord::origin`]. Payloads travel as JSON text, so that a node can
+//! store and forward the events of later versions without understanding them.
 
 mod agreed;
 mod body;
@@ -322,9 +326,14 @@ impl EventRecord {
     /// the events in between were lost.
     #[must_use]
     pub fn follows(&self, next: u64) -> bool {
-        let covers_gap =
-            matches!(self.payload.base_kind(), EventKind::EventsLost { from, .. } if *from <= next);
-        self.seq == next || covers_gap && next < self.seq
+        if self.seq == next {
+            return true;
+        }
+
+        match self.payload.base_kind() {
+            EventKind::EventsLost { from, .. } => (*from..self.seq).contains(&next),
+            _ => false,
+        }
     }
 
     /// Returns the application event, if it is one.
@@ -337,25 +346,31 @@ impl EventRecord {
     /// cluster state.
     #[must_use]
     pub fn correlation(&self) -> Option<Cow<'_, str>> {
-        let publisher_id = self.report().and_then(|report| report.correlation.as_deref());
-        let object_name =
-            || self.payload.changed_object().map(|name| Cow::Owned(name.as_str().to_owned()));
-        publisher_id.map(Cow::Borrowed).or_else(object_name)
+        if let Some(report) = self.report()
+            && let Some(id) = &report.correlation
+        {
+            return Some(Cow::Borrowed(id.as_str()));
+        }
+
+        let object = self.payload.changed_object()?;
+        Some(Cow::Owned(object.as_str().to_owned()))
     }
 
     /// Returns the approximate size in a message, in bytes.
     #[must_use]
     pub fn weight(&self) -> usize {
-        if let EventKind::Extended(kind) = &self.payload {
-            return Self::BASE_WEIGHT + kind.text().len();
-        }
-        self.report().map_or(Self::BASE_WEIGHT, |report| Self::BASE_WEIGHT + report.weight())
+        let payload_weight = match &self.payload {
+            EventKind::Extended(extended) => extended.text().len(),
+            EventKind::Reported(report) => report.weight(),
+            _ => 0,
+        };
+        Self::BASE_WEIGHT + payload_weight
     }
 
     /// Approximate maximum size of most events of Covey itself, in bytes.
     const BASE_WEIGHT: usize = 240;
 
-    /// Returns `true` if the event is the last of its batch.
+    /// Returns `true` if the event is the last of its batch, or belongs to no batch.
     #[must_use]
     pub fn ends_batch(&self) -> bool {
         self.report().and_then(|report| report.batch).is_none_or(BatchPlace::is_last)

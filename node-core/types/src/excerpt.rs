@@ -20,6 +20,7 @@ impl Excerpt {
         if value.len() <= Self::MAX_LEN {
             return Self(value.into_owned());
         }
+
         let ellipsis = '…';
         let end = value.floor_char_boundary(Self::MAX_LEN - ellipsis.len_utf8());
         let mut text = value.get(..end).unwrap_or_default().to_owned();

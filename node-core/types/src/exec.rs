@@ -1,4 +1,7 @@
 //! Commands that a person runs in a running agent, and their streams.
+//!
+//! These are the messages behind `covey exec`. The client starts an [`ExecCommand`], and then sends
+//! [`ExecInput`] and receives [`ExecOutput`] until the command ends.
 
 use std::sync::Arc;
 

@@ -28,14 +28,14 @@ pub struct Stamp {
 }
 
 impl Stamp {
-    /// Returns the first stamp of `node`, for a write that is to replace no regular one.
+    /// Returns the lowest stamp of `node`, for a write that must lose to every regular write.
     #[must_use]
     pub fn oldest(node: NodeId) -> Self {
         Self { wall: Wall(0), counter: 0, node }
     }
 
-    /// Returns a stamp of `node` that replaces no regular write, and none that this function
-    /// returned for an earlier second than that of `now`.
+    /// Returns a stamp of `node` that loses to every regular write. Between two such stamps, the
+    /// order is reversed: the stamp from the earlier second wins.
     #[must_use]
     pub fn yielding(node: NodeId, now: Wall) -> Self {
         let seconds = u32::try_from(now.0 / 1_000).unwrap_or(u32::MAX);
@@ -56,12 +56,16 @@ impl Stamp {
     /// Advances to the next stamp, at `wall` or later, and returns that stamp.
     fn advance(&mut self, wall: Wall) -> Self {
         if wall > self.wall {
-            (self.wall, self.counter) = (wall, 0);
+            self.wall = wall;
+            self.counter = 0;
         } else if let Some(counter) = self.counter.checked_add(1) {
             self.counter = counter;
         } else {
-            (self.wall, self.counter) = (Wall(self.wall.0.saturating_add(1)), 0);
+            // The counter is exhausted, so the stamp moves on to the next millisecond.
+            self.wall = Wall(self.wall.0.saturating_add(1));
+            self.counter = 0;
         }
+
         *self
     }
 
@@ -69,7 +73,8 @@ impl Stamp {
     fn catch_up(&mut self, other: Self) -> bool {
         let is_later = (other.wall, other.counter) > (self.wall, self.counter);
         if is_later {
-            (self.wall, self.counter) = (other.wall, other.counter);
+            self.wall = other.wall;
+            self.counter = other.counter;
         }
         is_later
     }
@@ -83,9 +88,15 @@ impl Stamp {
 #[derive(Clone, Debug)]
 pub struct Clock {
     last: Stamp,
-    /// Latest time that moved the clock forward, from an observed stamp or the wall clock, and the
-    /// monotonic instant at which that happened.
-    anchor: (Wall, Instant),
+    anchor: Anchor,
+}
+
+/// Latest time that moved a [`Clock`] forward, from an observed stamp or from the wall clock.
+#[derive(Clone, Copy, Debug)]
+struct Anchor {
+    wall: Wall,
+    /// Monotonic instant at which the clock moved to `wall`.
+    at: Instant,
 }
 
 impl Clock {
@@ -94,8 +105,8 @@ impl Clock {
     /// Lead beyond which a stamp is rejected. 300 years exceeds the range of a system clock, and is
     /// close to the most that an epoch can hold.
     const MAX_PLAUSIBLE_LEAD: Duration = Duration::from_hours(300 * 365 * 24);
-    /// Lead beyond which a stamp is accepted, but moves no clock. The distance to the lead that is
-    /// rejected keeps a member from pushing the stamps of all nodes there.
+    /// Lead beyond which a stamp is accepted, but moves no clock. It is well below the lead at
+    /// which stamps are rejected, so that no member can push all nodes into issuing such stamps.
     pub const MAX_FOLLOWED_LEAD: Duration = Duration::from_hours(200 * 365 * 24);
     /// Factor by which the clock runs slower than real time while it is ahead of the wall clock.
     const SLOWDOWN_FACTOR: u32 = 16;
@@ -104,7 +115,7 @@ impl Clock {
     /// `last`.
     #[must_use]
     pub fn new(node: NodeId, last: Wall) -> Self {
-        Self { last: Stamp::last_of(last, node), anchor: (last, Instant(0)) }
+        Self { last: Stamp::last_of(last, node), anchor: Anchor { wall: last, at: Instant(0) } }
     }
 
     /// Returns the latest stamp issued or observed, with this node as the writer.
@@ -116,7 +127,7 @@ impl Clock {
     /// Returns the next stamp.
     pub fn stamp(&mut self, now: Now) -> Stamp {
         if now.wall > self.last.wall {
-            self.anchor = (now.wall, now.at);
+            self.anchor = Anchor { wall: now.wall, at: now.at };
         }
         self.last.advance(self.time(now))
     }
@@ -129,18 +140,21 @@ impl Clock {
         if lead > Self::MAX_FOLLOWED_LEAD {
             return lead <= Self::MAX_PLAUSIBLE_LEAD;
         }
-        let time = self.time(now);
-        if self.last.catch_up(stamp) && stamp.wall > time {
-            self.anchor = (stamp.wall, now.at);
+
+        let own_time = self.time(now);
+        let has_advanced = self.last.catch_up(stamp);
+        if has_advanced && stamp.wall > own_time {
+            self.anchor = Anchor { wall: stamp.wall, at: now.at };
         }
+
         true
     }
 
     /// Returns the time for the next stamp: the wall clock, or the slowly advancing anchor while
     /// that is far ahead of the wall clock.
     fn time(&self, now: Now) -> Wall {
-        let (wall, at) = self.anchor;
-        let time = wall + now.at.since(at) / Self::SLOWDOWN_FACTOR;
+        let elapsed = now.at.since(self.anchor.at);
+        let time = self.anchor.wall + elapsed / Self::SLOWDOWN_FACTOR;
         if time.since(now.wall) > Self::MAX_AHEAD { time } else { now.wall }
     }
 }
@@ -150,27 +164,30 @@ impl Clock {
 ///
 /// While the wall clock is not set, the dates continue from the latest known date.
 #[derive(Clone, Debug)]
-pub struct EventClock(Stamp);
+pub struct EventClock {
+    last: Stamp,
+}
 
 impl EventClock {
     /// Creates a clock for `node` whose latest event has the date `last`.
     #[must_use]
     pub fn new(node: NodeId, last: Wall) -> Self {
-        Self(Stamp::last_of(last, node))
+        Self { last: Stamp::last_of(last, node) }
     }
 
     /// Returns the next stamp.
     pub fn stamp(&mut self, now: Wall) -> Stamp {
-        if now.is_far_behind(self.0.wall) {
-            self.0.wall = Wall(0);
+        // If the wall clock was set back, forget the last date, so that the dates follow the clock.
+        if now.is_far_behind(self.last.wall) {
+            self.last.wall = Wall(0);
         }
-        self.0.advance(now)
+        self.last.advance(now)
     }
 
     /// Observes `stamp`, so that later stamps are greater, unless it is far ahead of `now`.
     pub fn observe(&mut self, now: Wall, stamp: Stamp) {
         if !now.is_far_behind(stamp.wall) {
-            self.0.catch_up(stamp);
+            self.last.catch_up(stamp);
         }
     }
 }

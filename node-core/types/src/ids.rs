@@ -1,4 +1,8 @@
 //! Identifiers of nodes, clusters, agents and requests.
+//!
+//! Binary identifiers such as [`NodeId`] are hexadecimal text in JSON, and raw bytes on the wire.
+//! Text identifiers such as [`Name`] are validated when they are created or deserialized. Other
+//! modules define their identifiers with the macros here.
 
 use std::{borrow::Borrow, fmt, str::FromStr, sync::Arc};
 
@@ -152,7 +156,8 @@ pub enum IdError {
     NotAName,
 }
 
-/// Registry name, `namespace/name`; a name without a namespace belongs to `default`.
+/// Name of an agent or another object, as `namespace/name`. A name without a namespace belongs to
+/// `default`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(transparent)]
 pub struct Name(Arc<str>);
@@ -170,18 +175,15 @@ impl Name {
     ///
     /// Returns [`IdError::NotAName`] if `text` is no valid name.
     pub fn new(text: &str) -> Result<Self, IdError> {
-        let is_valid_part = |part: &str| {
-            part.starts_with(|c: char| c.is_ascii_lowercase() || c.is_ascii_digit())
-                && part
-                    .chars()
-                    .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "._-".contains(c))
+        if text.len() > Self::MAX_LEN {
+            return Err(IdError::NotAName);
+        }
+
+        let is_valid = match text.split_once('/') {
+            Some((namespace, name)) => is_name_part(namespace) && is_name_part(name),
+            None => is_name_part(text),
         };
-        let is_valid = text.len() <= Self::MAX_LEN
-            && match text.split_once('/') {
-                Some((namespace, name)) => is_valid_part(namespace) && is_valid_part(name),
-                None => is_valid_part(text),
-            };
-        is_valid.then(|| Self(text.into())).ok_or(IdError::NotAName)
+        if is_valid { Ok(Self(text.into())) } else { Err(IdError::NotAName) }
     }
 
     /// Returns the hexadecimal id of a node as a name.
@@ -207,6 +209,12 @@ impl Name {
     pub fn namespace(&self) -> &str {
         self.0.split_once('/').map_or(Self::DEFAULT_NAMESPACE, |(namespace, _)| namespace)
     }
+}
+
+/// Returns `true` if `part` is valid on either side of the `/` in a name.
+fn is_name_part(part: &str) -> bool {
+    part.starts_with(|c: char| c.is_ascii_lowercase() || c.is_ascii_digit())
+        && part.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "._-".contains(c))
 }
 
 impl Borrow<str> for Name {
@@ -265,5 +273,6 @@ pub fn hex(bytes: &[u8]) -> String {
 #[must_use]
 pub fn unhex<const N: usize>(text: &str) -> Option<[u8; N]> {
     let mut bytes = [0; N];
-    hex::decode_to_slice(text, &mut bytes).ok().map(|()| bytes)
+    hex::decode_to_slice(text, &mut bytes).ok()?;
+    Some(bytes)
 }

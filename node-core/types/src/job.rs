@@ -1,6 +1,8 @@
 //! Jobs: commands that run to their end on one computer of the cluster.
 //!
-//! A job is a task: the [`JobSpec`] is its payload, and the [`JobResult`] its result.
+//! A job is scheduled like any other task: the [`JobSpec`] is the payload of the task, and the
+//! [`JobResult`] is its result. Every node keeps both, so they must stay small. Files and long
+//! output are stored separately, and referred to by their [`ContentId`].
 
 pub mod binary;
 
@@ -128,7 +130,10 @@ impl JobSpec {
     ///
     /// Returns the first violated rule.
     pub fn check(&self) -> Result<(), SpecError> {
-        self.confinement.as_ref().map_or(Ok(()), Confinement::check)?;
+        if let Some(confinement) = &self.confinement {
+            confinement.check()?;
+        }
+
         check_limit("memory_mib", self.memory_mib, AgentLimits::MAX_MEMORY_MIB)?;
         check_limit("cpu_percent", self.cpu_percent, AgentLimits::MAX_CPU_PERCENT)
     }
@@ -144,13 +149,23 @@ impl JobSpec {
     pub fn size(&self) -> usize {
         /// Size of an empty specification: a byte for each field.
         const EMPTY_SIZE: usize = 15;
-        let maps = self.env.iter().chain(&self.needs).flat_map(|(name, value)| [name, value]);
-        let paths = self.confinement.iter().flat_map(Confinement::paths);
-        let texts =
-            self.command.iter().chain(&self.fetch).chain(maps).chain(paths).map(String::as_str);
-        let texts = texts.chain(self.secrets.iter().map(SecretName::as_str));
-        let ids = self.files().count() + usize::from(self.node.is_some());
-        EMPTY_SIZE + texts.map(|text| text.len() + 1).sum::<usize>() + ids * size_of::<ContentId>()
+
+        let mut texts: Vec<&String> = Vec::new();
+        texts.extend(&self.command);
+        texts.extend(&self.fetch);
+        for (name, value) in self.env.iter().chain(&self.needs) {
+            texts.extend([name, value]);
+        }
+        if let Some(confinement) = &self.confinement {
+            texts.extend(confinement.paths());
+        }
+
+        // Each string is preceded by its length, which usually takes one byte.
+        let texts_size: usize = texts.iter().map(|text| text.len() + 1).sum();
+        let secrets_size: usize = self.secrets.iter().map(|name| name.as_str().len() + 1).sum();
+        let id_count = self.files().count() + usize::from(self.node.is_some());
+
+        EMPTY_SIZE + texts_size + secrets_size + id_count * size_of::<ContentId>()
     }
 
     /// Returns a pattern of [`Self::fetch`] without `.` and empty parts; `None` if it leads out of
@@ -159,8 +174,15 @@ impl JobSpec {
     pub fn relative_pattern(pattern: &str) -> Option<String> {
         let parts: Vec<&str> =
             pattern.split('/').filter(|part| !matches!(*part, "" | ".")).collect();
-        let is_inside = !pattern.starts_with('/') && !parts.contains(&"..");
-        is_inside.then(|| if parts.is_empty() { "*".to_owned() } else { parts.join("/") })
+        if pattern.starts_with('/') || parts.contains(&"..") {
+            return None;
+        }
+
+        // A pattern such as `.` names the working folder itself, and so everything in it.
+        if parts.is_empty() {
+            return Some("*".to_owned());
+        }
+        Some(parts.join("/"))
     }
 }
 
@@ -196,7 +218,8 @@ impl JobExit {
             // The status after `SIGKILL`, as from container engines.
             Self::OverMemory(_) => 137,
         };
-        // The codes of Windows have 32 bits, and 256 must not become a success.
+
+        // Exit codes have 32 bits on Windows, and truncation would turn 256 into a success.
         u8::try_from(code).unwrap_or(u8::MAX)
     }
 }
@@ -205,7 +228,6 @@ impl JobOutput {
     /// Wraps the bytes that a program wrote, as text if they are printable.
     #[must_use]
     pub fn new(bytes: Vec<u8>) -> Self {
-        let is_printable = |c: char| !c.is_control() || matches!(c, '\t' | '\n' | '\r');
         match String::from_utf8(bytes) {
             Ok(text) if text.chars().all(is_printable) => Self::Text(text),
             Ok(text) => Self::Binary { base64: text.into_bytes().into() },
@@ -233,6 +255,11 @@ impl Default for JobOutput {
     fn default() -> Self {
         Self::Text(String::new())
     }
+}
+
+/// Returns `true` if a terminal shows `c` as text, instead of treating it as a command.
+fn is_printable(c: char) -> bool {
+    !c.is_control() || matches!(c, '\t' | '\n' | '\r')
 }
 
 #[cfg(test)]

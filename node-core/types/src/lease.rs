@@ -1,4 +1,8 @@
 //! Keys and holders of leases.
+//!
+//! A lease is a right that ends at a deadline unless its holder renews it. Locks, elections and
+//! semaphores are all built on leases, and nodes use them to keep agents and names unique. The
+//! state machine that grants leases is in `covey_cluster_logic`.
 
 use std::fmt;
 
@@ -75,7 +79,11 @@ impl LeaseHolder {
     /// fencing token tells their leases apart.
     #[must_use]
     pub fn permits_caller(&self, node: NodeId, agent: Option<&Name>) -> bool {
-        self.node == node && agent == self.agent.then_some(&self.session)
+        let is_same_caller = match agent {
+            Some(name) => self.agent && self.session == *name,
+            None => !self.agent,
+        };
+        self.node == node && is_same_caller
     }
 }
 
@@ -107,8 +115,10 @@ impl LockKey {
     /// Returns the node of a [`LockKind::Names`] key.
     #[must_use]
     pub fn named_node(&self) -> Option<NodeId> {
-        let node = self.name.as_str().parse().ok();
-        node.filter(|_| self.kind == LockKind::Names)
+        if self.kind != LockKind::Names {
+            return None;
+        }
+        self.name.as_str().parse().ok()
     }
 
     /// Returns the key of a semaphore.

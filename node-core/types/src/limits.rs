@@ -1,4 +1,8 @@
 //! Intervals, timeouts and sizes shared by several services, with their reasons.
+//!
+//! The first group tunes the failure detector, for which a silent member becomes *overdue*, then
+//! *suspect*, and finally *down*. The second group tunes gossip: a node *pushes* its changes as
+//! they happen, and *repairs* lost pushes by comparing digests with its peers.
 
 use std::time::Duration;
 
@@ -27,8 +31,8 @@ pub const UNCONFIRMED_SILENCE_TIMEOUT: Duration = Duration::from_millis(9_000);
 /// Interval of the failure detector's checks.
 pub const DETECT_INTERVAL: Duration = Duration::from_millis(100);
 
-/// Time for which periodic work that is due waits for a check of the failure detector, to share its
-/// wake-up. It covers the drift of a second: ten checks that are each 2 ms late.
+/// Time by which periodic work may be delayed so that it shares a wake-up with the next check of
+/// the failure detector. It covers the drift of one second: ten checks that are each 2 ms late.
 pub const TIMER_SLACK: Duration = Duration::from_millis(20);
 
 /// Delay of the local timers beyond which this node counts as stalled. Time spent in a stall does
@@ -67,6 +71,7 @@ pub const MAX_SETTLE_TIME: Duration = Duration::from_millis(20_000);
 /// about its agents, and the next digest comparisons then deliver them.
 pub const SHUTDOWN_GRACE: Duration = Duration::from_millis(5_000);
 
+// The values above depend on each other. A change that breaks a relation fails to compile.
 const _: () = {
     assert!(SHUTDOWN_GRACE.as_millis() >= 4 * REPAIR_INTERVAL.as_millis());
     assert!(OVERDUE_AFTER.as_millis() >= 2 * HEARTBEAT_INTERVAL.as_millis());

@@ -52,8 +52,10 @@ pub enum McpLifecycle {
     Stateless,
 }
 
-/// Returns the revision of a session with a client that requests `revision`. Later revisions add members
-/// to messages, which clients of earlier ones ignore.
+/// Returns the revision to use in a session with a client that requests `revision`.
+///
+/// An unknown revision is answered with the newest one. Later revisions add members to messages,
+/// and older clients ignore those members.
 #[must_use]
 pub fn negotiate(revision: &str) -> &'static str {
     let [newest, ..] = SESSION_REVISIONS;
@@ -84,7 +86,10 @@ pub fn object<const N: usize>(members: [(&str, Box<RawValue>); N]) -> Box<RawVal
 ///
 /// Fails if the metadata is not a JSON object.
 pub fn meta(params: &Members) -> serde_json::Result<Members> {
-    params.get(META).map_or_else(|| Ok(Members::new()), |meta| serde_json::from_str(meta.get()))
+    match params.get(META) {
+        Some(meta) => serde_json::from_str(meta.get()),
+        None => Ok(Members::new()),
+    }
 }
 
 /// Adapts the parameters of a request to a server with this `lifecycle`. Returns the new parameters
@@ -103,20 +108,24 @@ pub fn for_server(
     let mut params: Members =
         if params.is_empty() { Members::new() } else { serde_json::from_slice(params)? };
     let mut meta = meta(&params)?;
-    let token = meta.get_mut(PROGRESS_TOKEN).map(|token| mem::replace(token, encode(&id)));
+
+    let client_token = meta.get_mut(PROGRESS_TOKEN).map(|token| mem::replace(token, encode(&id)));
+
     match lifecycle {
         McpLifecycle::Session => meta.retain(|key, _| !key.starts_with(STATELESS_KEY_PREFIX)),
         McpLifecycle::Stateless => {
             meta.insert(REVISION.to_owned(), encode(STATELESS_REVISION));
-            let no_capabilities = || encode(&Members::new());
-            meta.entry(CAPABILITIES.to_owned()).or_insert_with(no_capabilities);
+            meta.entry(CAPABILITIES.to_owned()).or_insert_with(|| encode(&Members::new()));
         }
     }
-    params.remove(META);
-    if !meta.is_empty() {
+
+    if meta.is_empty() {
+        params.remove(META);
+    } else {
         params.insert(META.to_owned(), encode(&meta));
     }
-    Ok((serde_json::to_string(&params)?, token))
+
+    Ok((serde_json::to_string(&params)?, client_token))
 }
 
 /// Splits a progress notification into the id that [`for_server`] substituted for the progress
@@ -125,7 +134,8 @@ pub fn for_server(
 pub fn parse_progress(params: &[u8]) -> Option<(u64, Members)> {
     let mut params: Members = serde_json::from_slice(params).ok()?;
     let token = params.remove(PROGRESS_TOKEN)?;
-    Some((token.get().parse().ok()?, params))
+    let id = token.get().parse().ok()?;
+    Some((id, params))
 }
 
 /// Returns the parameters of a notification with the progress token of the client.

@@ -1,4 +1,7 @@
 //! Metadata of names: fields with one or several values.
+//!
+//! The owner of a name attaches metadata to its claim, and the name registry indexes the fields so
+//! that names can be found by them. Claims spread by gossip, so the size of metadata is limited.
 
 use std::collections::BTreeMap;
 
@@ -24,26 +27,30 @@ pub fn check(metadata: &Metadata) -> Result<(), MetadataError> {
     if metadata.len() > MAX_FIELDS {
         return Err(MetadataError::TooManyFields { count: metadata.len(), max: MAX_FIELDS });
     }
-    let is_invalid = |field: &&String| {
-        field.is_empty() || field.len() > MAX_FIELD_LEN || field.chars().any(char::is_control)
-    };
-    if let Some(field) = metadata.keys().find(is_invalid) {
-        return Err(MetadataError::Field { field: field.clone() });
+
+    for field in metadata.keys() {
+        if field.is_empty() || field.len() > MAX_FIELD_LEN || field.chars().any(char::is_control) {
+            return Err(MetadataError::Field { field: field.clone() });
+        }
     }
+
     let size = size_of(metadata);
     if size > MAX_SIZE {
         return Err(MetadataError::TooBig { size, max: MAX_SIZE });
     }
+
     Ok(())
 }
 
 /// Returns the size of all fields and values in bytes.
 #[must_use]
 pub fn size_of(metadata: &Metadata) -> usize {
-    let field_size = |(field, values): (&String, &MetadataValues)| {
-        field.len() + values.0.iter().map(String::len).sum::<usize>()
-    };
-    metadata.iter().map(field_size).sum()
+    let mut size = 0;
+    for (field, MetadataValues(values)) in metadata {
+        size += field.len();
+        size += values.iter().map(String::len).sum::<usize>();
+    }
+    size
 }
 
 /// Values of a field; in JSON a single value is a string, any other number of values a list.
@@ -79,9 +86,12 @@ impl<'de> Deserialize<'de> for MetadataValues {
             One(String),
             Many(Vec<String>),
         }
+
+        // The wire format cannot tell a string from a list, so it always holds a list.
         if !deserializer.is_human_readable() {
             return Vec::deserialize(deserializer).map(Self);
         }
+
         Ok(match Either::deserialize(deserializer)? {
             Either::One(value) => Self(vec![value]),
             Either::Many(values) => Self(values),

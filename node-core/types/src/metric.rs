@@ -1,4 +1,8 @@
 //! List of all metrics with name, subject and unit.
+//!
+//! The *subject* of a metric is the thing that it measures, such as a node or an agent. Nodes
+//! measure the metrics in the table below, and agents may report further ones under names of their
+//! own. New rows belong at the end of the table, because a metric is stored by its position.
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -34,7 +38,8 @@ pub enum MetricKind {
     Quantile(u32),
 }
 
-/// Defines the metrics and their properties.
+/// Defines the enum `Metric` and its accessors from a table. Each row lists the variant, name,
+/// subject, unit, kind and description of one metric.
 macro_rules! metrics {
     ($($variant:ident $name:literal $of:ident $unit:ident $kind:expr, $doc:literal;)*) => {
         /// Metric. The position in the list is the number on disk and on the wire.
@@ -200,14 +205,20 @@ impl Metric {
     /// agents, any other short name denotes a metric that the agent reports itself.
     #[must_use]
     pub fn find(name: &str, subject_kind: MetricSubject) -> Option<Self> {
-        let mut metrics = Self::ALL.iter().copied();
         let prefixed_name = format!("agent_{name}");
-        let may_be_self_reported = subject_kind == MetricSubject::Agent
-            && metrics.clone().all(|metric| metric.name() != name);
-        let builtin_metric = metrics.find(|metric| {
-            metric.subject_kind() == subject_kind && [name, &prefixed_name].contains(&metric.name())
-        });
-        builtin_metric.or_else(|| name.parse().ok().filter(|_| may_be_self_reported).map(Self::Own))
+        for &metric in Self::ALL {
+            let has_name = metric.name() == name || metric.name() == prefixed_name;
+            if has_name && metric.subject_kind() == subject_kind {
+                return Some(metric);
+            }
+        }
+
+        // Only agents report metrics of their own, and never under the name of a built-in metric.
+        let is_reserved = Self::ALL.iter().any(|metric| metric.name() == name);
+        if subject_kind != MetricSubject::Agent || is_reserved {
+            return None;
+        }
+        name.parse().ok().map(Self::Own)
     }
 }
 
@@ -215,9 +226,9 @@ impl std::str::FromStr for Metric {
     type Err = UnknownMetric;
 
     fn from_str(name: &str) -> Result<Self, Self::Err> {
-        let agent_metric = || Self::find(name, MetricSubject::Agent);
-        let metric = Self::find(name, MetricSubject::Node).or_else(agent_metric);
-        metric.ok_or_else(|| UnknownMetric { name: name.to_owned() })
+        Self::find(name, MetricSubject::Node)
+            .or_else(|| Self::find(name, MetricSubject::Agent))
+            .ok_or_else(|| UnknownMetric { name: name.to_owned() })
     }
 }
 

@@ -30,7 +30,7 @@ pub const INFERENCE_PATHS: [&str; 19] = [
 pub const OLLAMA_MODEL_PATHS: [&str; 5] =
     ["/api/chat", "/api/generate", "/api/embed", "/api/embeddings", "/api/show"];
 
-/// Further paths at which a POST request runs or describes a model, in the APIs of single servers.
+/// Further paths at which a POST runs or describes a model, specific to one kind of server.
 const NATIVE_POST_PATHS: [&str; 24] = [
     // LM Studio.
     "/api/v0/chat/completions",
@@ -86,7 +86,7 @@ const GET_PATHS: [&str; 19] = [
     "/api/v1/model",
 ];
 
-/// Starts of further paths for GET requests: single models, and the files of the chat page of
+/// Prefixes of further paths for GET requests: single models, and the files of the chat page of
 /// llama.cpp, whose names contain hashes.
 const GET_PREFIXES: [&str; 2] = ["/v1/models/", "/_app/"];
 
@@ -99,7 +99,7 @@ pub const OVERRIDE_HEADERS: [&str; 5] = [
     "x-rewrite-url",
 ];
 
-/// Returns `true` if a POST request to `path` passes at the address for all models.
+/// Returns `true` if the cluster's common address for all models accepts a POST to `path`.
 #[must_use]
 pub fn runs_model(path: &str) -> bool {
     INFERENCE_PATHS.contains(&path) || OLLAMA_MODEL_PATHS.contains(&path)
@@ -109,15 +109,25 @@ pub fn runs_model(path: &str) -> bool {
 /// the query.
 #[must_use]
 pub fn is_use(method: &str, path: &str) -> bool {
-    let is_post_path = || runs_model(path) || NATIVE_POST_PATHS.contains(&path);
-    let is_below = |prefix: &str| path.strip_prefix(prefix).is_some_and(is_plain_path);
-    let is_get_path = || GET_PATHS.contains(&path) || GET_PREFIXES.into_iter().any(is_below);
     match method {
-        "POST" => is_post_path(),
-        "GET" | "HEAD" => is_get_path(),
-        "OPTIONS" => is_post_path() || is_get_path(),
+        "POST" => is_post_path(path),
+        "GET" | "HEAD" => is_get_path(path),
+        "OPTIONS" => is_post_path(path) || is_get_path(path),
         _ => false,
     }
+}
+
+fn is_post_path(path: &str) -> bool {
+    runs_model(path) || NATIVE_POST_PATHS.contains(&path)
+}
+
+fn is_get_path(path: &str) -> bool {
+    if GET_PATHS.contains(&path) {
+        return true;
+    }
+
+    // The rest of the path is checked too, because `..` or an escape could leave the prefix.
+    GET_PREFIXES.into_iter().any(|prefix| path.strip_prefix(prefix).is_some_and(is_plain_path))
 }
 
 /// Returns `true` for a relative path such as `library/qwen2.5:7b`, which cannot lead elsewhere.

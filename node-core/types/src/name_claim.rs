@@ -1,4 +1,8 @@
 //! Claims on names, and the rules that apply to them.
+//!
+//! A node asserts that it owns a name by publishing a *claim* in its record. Two nodes can claim
+//! the same name, for example during a partition. Every node then picks the same winner, by the
+//! rules that [`Precedence`] lists.
 
 use std::sync::Arc;
 
@@ -17,7 +21,7 @@ use crate::{
 pub struct NameClaimRecord {
     /// Epoch of the agent of this name; 0 for a name without an agent.
     pub epoch: Epoch,
-    /// Hybrid-clock time of the claim on the claiming node.
+    /// Time of the claim by the claiming node's hybrid clock: wall time and logical counter.
     pub since: (Wall, u32),
     /// Revision of the metadata; greater than every revision that the owner has seen.
     pub revision: u64,
@@ -32,9 +36,15 @@ impl NameClaimRecord {
     /// Creates a claim of this node without metadata.
     #[must_use]
     pub fn without_metadata(since: (Wall, u32)) -> Self {
-        let revision = since.0.0;
-        let metadata = Metadata::new();
-        Self { epoch: Epoch(0), since, revision, metadata, holder: None, offer: None }
+        let (Wall(since_ms), _) = since;
+        Self {
+            epoch: Epoch(0),
+            since,
+            revision: since_ms,
+            metadata: Metadata::new(),
+            holder: None,
+            offer: None,
+        }
     }
 }
 

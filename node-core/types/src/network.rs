@@ -20,8 +20,11 @@ impl NetworkId {
     /// Returns the network of an address.
     #[must_use]
     pub fn new(ip: Ipv4Addr, prefix: u8, router: Option<[u8; 6]>) -> Self {
+        // The shift overflows for a prefix of 32 bits, which leaves no bits for the host.
         let host_mask = u32::MAX.checked_shr(prefix.into()).unwrap_or(0);
-        Self { subnet: Ipv4Addr::from_bits(ip.to_bits() & !host_mask), prefix, router }
+        let subnet = Ipv4Addr::from_bits(ip.to_bits() & !host_mask);
+
+        Self { subnet, prefix, router }
     }
 
     /// Returns `true` if `ip` lies in the subnet.
@@ -34,7 +37,11 @@ impl NetworkId {
 impl fmt::Display for NetworkId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}/{}", self.subnet, self.prefix)?;
-        let Some(router) = self.router else { return Ok(()) };
-        write!(f, ", router {}", router.map(|byte| format!("{byte:02x}")).join(":"))
+
+        if let Some(router) = self.router {
+            let octets = router.map(|byte| format!("{byte:02x}"));
+            write!(f, ", router {}", octets.join(":"))?;
+        }
+        Ok(())
     }
 }

@@ -1,4 +1,8 @@
 //! Summary that a node publishes about itself.
+//!
+//! The summary spreads by gossip, and tells the other members about the node's hardware, load and
+//! settings. It also lists the node's addresses in two networks: the *fabric*, which only members
+//! may enter, and the *lobby*, in which any node on the LAN may ask to join.
 
 use std::{collections::BTreeMap, net::Ipv4Addr};
 
@@ -168,19 +172,27 @@ impl SensorReadings {
     /// Returns `true` if the difference from `published` is large enough to be worth gossip.
     #[must_use]
     pub fn differs_from(&self, published: &Self) -> bool {
-        let rate_change = Self::MIN_RATE_CHANGE.max(published.network_bytes_per_s.unwrap_or(0) / 5);
-        let gpu_differs = |(new, old): (&GpuReading, &GpuReading)| {
-            (&new.name, new.memory_mib) != (&old.name, old.memory_mib)
-                || differ(new.percent, old.percent, Self::MIN_PERCENT_CHANGE)
-                || differ(new.used_mib, old.used_mib, Self::MIN_MIB_CHANGE)
-                || differ(new.temperature_c, old.temperature_c, Self::MIN_CELSIUS_CHANGE)
-        };
+        // The network rate must change by a fifth, and by no less than the fixed minimum.
+        let published_rate = published.network_bytes_per_s.unwrap_or(0);
+        let min_rate_change = Self::MIN_RATE_CHANGE.max(published_rate / 5);
+
+        let gpus_differ = self.gpus.len() != published.gpus.len()
+            || self.gpus.iter().zip(&published.gpus).any(|(new, old)| Self::gpu_differs(new, old));
+
         differ(self.temperature_c, published.temperature_c, Self::MIN_CELSIUS_CHANGE)
             || differ(self.disk_mib, published.disk_mib, Self::MIN_MIB_CHANGE)
             || differ(self.disk_used_mib, published.disk_used_mib, Self::MIN_MIB_CHANGE)
-            || differ(self.network_bytes_per_s, published.network_bytes_per_s, rate_change)
-            || self.gpus.len() != published.gpus.len()
-            || self.gpus.iter().zip(&published.gpus).any(gpu_differs)
+            || differ(self.network_bytes_per_s, published.network_bytes_per_s, min_rate_change)
+            || gpus_differ
+    }
+
+    /// Returns `true` if the GPU was replaced, or if one of its readings changed significantly.
+    fn gpu_differs(new: &GpuReading, old: &GpuReading) -> bool {
+        new.name != old.name
+            || new.memory_mib != old.memory_mib
+            || differ(new.percent, old.percent, Self::MIN_PERCENT_CHANGE)
+            || differ(new.used_mib, old.used_mib, Self::MIN_MIB_CHANGE)
+            || differ(new.temperature_c, old.temperature_c, Self::MIN_CELSIUS_CHANGE)
     }
 
     /// Returns the description of the hardware, without the values that change over time.
@@ -204,7 +216,7 @@ fn differ<T: Into<u64>>(new: Option<T>, old: Option<T>, min: u64) -> bool {
     match (new, old) {
         (Some(new), Some(old)) => u64::abs_diff(new.into(), old.into()) >= min,
         (None, None) => false,
-        (Some(_), None) | (None, Some(_)) => true,
+        _ => true,
     }
 }
 

@@ -1,4 +1,8 @@
-//! Secrets of agents: names, and values that no log shows.
+//! Names and values of secrets, such as passwords and API keys.
+//!
+//! A secret reaches a program as an environment variable, so both its name and its value must be
+//! valid for such a variable. Names may appear anywhere. Values have a type of their own, which
+//! keeps them out of logs.
 
 use std::{fmt, str::FromStr, sync::Arc};
 
@@ -35,23 +39,29 @@ pub enum SecretError {
 }
 
 impl SecretName {
-    /// Maximum length of the variable in bytes. The limit is low because every member stores the name.
+    /// Maximum length of the variable in bytes. It is low because every member stores the name.
     pub const MAX_LEN: usize = 64;
 
     /// Parses `text`.
     ///
     /// # Errors
     ///
-    /// Returns [`SecretError::Name`] if `text` is no valid name.
+    /// Returns [`SecretError::Name`] if `text` is not a valid name.
     pub fn new(text: &str) -> Result<Self, SecretError> {
-        let parts = text.rsplit_once('/');
-        let variable = parts.map_or(text, |(_, variable)| variable);
-        let is_valid = parts.is_none_or(|(scope, _)| Name::new(scope).is_ok())
-            && variable.len() <= Self::MAX_LEN
-            && variable.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
-            && variable.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
-            && !variable.starts_with("COVEY_");
-        if is_valid { Ok(Self(text.into())) } else { Err(SecretError::Name) }
+        let variable = match text.rsplit_once('/') {
+            Some((scope, _)) if Name::new(scope).is_err() => return Err(SecretError::Name),
+            Some((_, variable)) => variable,
+            None => text,
+        };
+
+        let is_identifier = variable.starts_with(|c: char| c.is_ascii_alphabetic() || c == '_')
+            && variable.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
+        let is_reserved = variable.starts_with("COVEY_");
+        if !is_identifier || is_reserved || variable.len() > Self::MAX_LEN {
+            return Err(SecretError::Name);
+        }
+
+        Ok(Self(text.into()))
     }
 
     /// Returns the name of the environment variable: the name without its scope.
@@ -72,9 +82,13 @@ impl SecretValue {
     ///
     /// Returns [`SecretError::Value`] if `text` is empty or too long, or contains NUL.
     pub fn new(text: String) -> Result<Self, SecretError> {
+        // The text is wrapped first, so that a rejected value is overwritten too.
         let text = Zeroizing::new(text);
-        let is_valid = (1..=Self::MAX_LEN).contains(&text.len()) && !text.contains('\0');
-        if is_valid { Ok(Self(text)) } else { Err(SecretError::Value) }
+        if text.is_empty() || text.len() > Self::MAX_LEN || text.contains('\0') {
+            return Err(SecretError::Value);
+        }
+
+        Ok(Self(text))
     }
 
     /// Returns the text, for encryption and for the program that uses the secret.
@@ -92,7 +106,7 @@ impl fmt::Debug for SecretValue {
     }
 }
 
-/// Reveals the value: only the request that sets a secret contains one.
+/// Writes the value in plain text. The only message with a value is the request that sets a secret.
 impl Serialize for SecretValue {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(self.reveal())

@@ -9,7 +9,7 @@ const MAX_LEN: usize = 32;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct ShortName([u8; MAX_LEN]);
 
-/// Error: the text is no short name.
+/// Error: the text is not a valid short name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("expected 1 to {} of a-z, 0-9 and '-'", MAX_LEN)]
 pub struct ShortNameError;
@@ -18,8 +18,10 @@ impl ShortName {
     /// Returns the text.
     #[must_use]
     pub fn as_str(&self) -> &str {
-        let end = self.0.iter().position(|byte| *byte == 0).unwrap_or(MAX_LEN);
-        self.0.get(..end).and_then(|text| str::from_utf8(text).ok()).unwrap_or_default()
+        // A shorter name is padded with zeros. Parsing admits only ASCII, so nothing here can fail.
+        let len = self.0.iter().position(|byte| *byte == 0).unwrap_or(MAX_LEN);
+        let bytes = self.0.get(..len).unwrap_or_default();
+        str::from_utf8(bytes).unwrap_or_default()
     }
 }
 
@@ -27,12 +29,17 @@ impl FromStr for ShortName {
     type Err = ShortNameError;
 
     fn from_str(text: &str) -> Result<Self, ShortNameError> {
-        let is_allowed = |byte: u8| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-');
-        if !(1..=MAX_LEN).contains(&text.len()) || !text.bytes().all(is_allowed) {
+        if text.is_empty() || text.len() > MAX_LEN {
             return Err(ShortNameError);
         }
+        if !text.bytes().all(|byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'-')) {
+            return Err(ShortNameError);
+        }
+
         let mut bytes = [0; MAX_LEN];
-        bytes.iter_mut().zip(text.bytes()).for_each(|(to, from)| *to = from);
+        for (slot, byte) in bytes.iter_mut().zip(text.bytes()) {
+            *slot = byte;
+        }
         Ok(Self(bytes))
     }
 }

@@ -1,4 +1,7 @@
-//! Monotonic time for measurements, and wall-clock time for display and stamps.
+//! Monotonic time for measurements, and wall-clock time for display and timestamps.
+//!
+//! These types are plain numbers, and cannot read a clock. The state machines receive the time as
+//! an argument, which lets tests and the simulator choose it. All arithmetic saturates.
 
 use std::{
     ops::{Add, Sub},

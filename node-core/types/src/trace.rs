@@ -33,24 +33,37 @@ impl FromStr for TraceContext {
     type Err = TraceContextError;
 
     fn from_str(text: &str) -> Result<Self, TraceContextError> {
-        let parse = || {
-            let mut fields = text.splitn(5, '-');
-            let [version] = parse_lower_hex(fields.next()?)?;
-            let trace = TraceId(parse_lower_hex(fields.next()?)?);
-            let span = SpanId(parse_lower_hex(fields.next()?)?);
-            let [flags] = parse_lower_hex(fields.next()?)?;
-            // Later versions may have further fields.
-            let is_complete = version != 0 || fields.next().is_none();
-            let is_valid = version != 0xff && trace.0 != [0; 16] && span.0 != [0; 8];
-            (is_complete && is_valid).then_some(Self { trace, span, sampled: flags & 1 == 1 })
-        };
-        parse().ok_or(TraceContextError)
+        parse_traceparent(text).ok_or(TraceContextError)
     }
+}
+
+/// Parses `VERSION-TRACE-SPAN-FLAGS`, the value of a `traceparent` header.
+fn parse_traceparent(text: &str) -> Option<TraceContext> {
+    let mut fields = text.splitn(5, '-');
+    let [version] = parse_lower_hex(fields.next()?)?;
+    let trace: [u8; 16] = parse_lower_hex(fields.next()?)?;
+    let span: [u8; 8] = parse_lower_hex(fields.next()?)?;
+    let [flags] = parse_lower_hex(fields.next()?)?;
+
+    // Only later versions may have further fields.
+    if version == 0 && fields.next().is_some() {
+        return None;
+    }
+
+    // The standard declares these values invalid.
+    if version == 0xff || trace == [0; 16] || span == [0; 8] {
+        return None;
+    }
+
+    Some(TraceContext { trace: TraceId(trace), span: SpanId(span), sampled: flags & 1 == 1 })
 }
 
 /// Parses lower-case hexadecimal digits.
 fn parse_lower_hex<const N: usize>(text: &str) -> Option<[u8; N]> {
-    unhex(text).filter(|_| !text.bytes().any(|digit| digit.is_ascii_uppercase()))
+    if text.bytes().any(|digit| digit.is_ascii_uppercase()) {
+        return None;
+    }
+    unhex(text)
 }
 
 impl Serialize for TraceContext {

@@ -14,6 +14,7 @@ use crate::{
     trace::TraceContext,
 };
 
+/// Implements `TS` for each Rust type, so that generated bindings use the given TypeScript type.
 macro_rules! typescript {
     ($($name:ty => $text:literal),* $(,)?) => {$(
         impl TS for $name {

@@ -1,4 +1,8 @@
-//! Connection of a machine to its local network, and the witness that this connection provides.
+//! Connection of a machine to its local network.
+//!
+//! When a member falls silent, either that member is gone or this node has lost its own network.
+//! The node tells the two apart by a *witness*: its router, or else the carrier of its link. As
+//! long as the witness is present, the fault is taken to lie with the member.
 
 use std::net::Ipv4Addr;
 
@@ -36,8 +40,10 @@ impl Router {
     /// Returns `true` unless the addresses show that `other` is a different device.
     #[must_use]
     pub fn may_be(self, other: Self) -> bool {
-        self.ip == other.ip
-            && self.mac.zip(other.mac).is_none_or(|(own_mac, other_mac)| own_mac == other_mac)
+        match (self.mac, other.mac) {
+            (Some(own_mac), Some(other_mac)) => self.ip == other.ip && own_mac == other_mac,
+            _ => self.ip == other.ip,
+        }
     }
 }
 

@@ -1,7 +1,10 @@
 //! Rules for the addresses of a port: host names, origins, reach and the published number.
+//!
+//! Clients reach an agent through the gateway of a node, either by a host name or by a port number.
+//! This module lists these addresses, and validates the fields of a [`Port`] that define them.
 
 use crate::{
-    agent::{AgentSpec, Port, PortProtocol, PortReach, RuntimeKind, SpecError},
+    agent::{AgentSpec, Port, PortProtocol, PortReach, RuntimeKind, SpecError, spec::require},
     ids::Name,
 };
 
@@ -14,20 +17,26 @@ const MAX_ORIGIN_LEN: usize = 300;
 
 /// Returns `true` for a host name that an agent may have, with or without `*.` before it.
 ///
-/// Addresses and `localhost` belong to the panel, whose token a page under that origin could read.
-/// Names in `.localhost` and `.local` belong to the agents of these names.
+/// IP addresses and `localhost` are reserved for the panel, because a page under such an origin
+/// could read the panel's token. `NAME.localhost` and `NAME.local` belong to the agent `NAME`.
 #[must_use]
 pub fn is_valid_host(host: &str) -> bool {
-    let name = host.strip_prefix("*.").filter(|name| name.contains('.')).unwrap_or(host);
-    let is_label = |label: &str| {
-        let allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
-        (1..=63).contains(&label.len()) && label.chars().all(allowed)
+    // A wildcard must not cover a whole top-level domain.
+    let name = match host.strip_prefix("*.") {
+        Some(domain) if domain.contains('.') => domain,
+        _ => host,
     };
     let top_label = name.rsplit('.').next().unwrap_or_default();
+
     host.len() <= MAX_HOST_LEN
-        && name.split('.').all(is_label)
+        && name.split('.').all(is_dns_label)
         && top_label.starts_with(|c: char| c.is_ascii_lowercase())
         && !matches!(top_label, "localhost" | "local")
+}
+
+fn is_dns_label(label: &str) -> bool {
+    (1..=63).contains(&label.len())
+        && label.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
 }
 
 /// Returns `true` for the name of an agent, or a scheme and a host without a path.
@@ -39,13 +48,16 @@ pub fn is_valid_origin(origin: &str) -> bool {
     let Some((scheme, host)) = origin.split_once("://") else {
         return Name::new(origin).is_ok() && !origin.contains(['/', ':']);
     };
-    let is_in_scheme = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "+-.".contains(c);
-    let is_in_host = |c: char| c.is_ascii_alphanumeric() || "-._:[]".contains(c);
+
+    let has_valid_scheme = scheme.starts_with(|c: char| c.is_ascii_lowercase())
+        && scheme
+            .chars()
+            .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "+-.".contains(c));
+    let has_valid_host =
+        !host.is_empty() && host.chars().all(|c| c.is_ascii_alphanumeric() || "-._:[]".contains(c));
     let is_wildcard = host == "*" && !matches!(scheme, "http" | "https");
-    origin.len() <= MAX_ORIGIN_LEN
-        && scheme.starts_with(|c: char| c.is_ascii_lowercase())
-        && scheme.chars().all(is_in_scheme)
-        && (is_wildcard || !host.is_empty() && host.chars().all(is_in_host))
+
+    origin.len() <= MAX_ORIGIN_LEN && has_valid_scheme && (has_valid_host || is_wildcard)
 }
 
 impl Port {
@@ -56,18 +68,37 @@ impl Port {
     #[must_use]
     pub fn addresses(&self, agent: &Name) -> Vec<String> {
         let is_on_lan = self.reach == PortReach::Lan;
-        let local_name =
-            (is_on_lan && !agent.as_str().contains('/')).then(|| format!("{agent}.local"));
+        let has_local_name = is_on_lan && !agent.as_str().contains('/');
+        let mut addresses = Vec::new();
+
         if self.protocol == PortProtocol::Tcp {
-            let Some(number) = self.tcp_number() else { return Vec::new() };
-            let hosts = std::iter::once("localhost".to_owned()).chain(local_name);
-            return hosts.map(|host| format!("{host}:{number}")).collect();
+            if let Some(number) = self.tcp_number() {
+                addresses.push(format!("localhost:{number}"));
+                if has_local_name {
+                    addresses.push(format!("{agent}.local:{number}"));
+                }
+            }
+            return addresses;
         }
-        let own_names = self.hosts.iter().filter(|host| is_on_lan && !host.starts_with('*'));
-        let named = local_name.iter().chain(own_names).map(|host| (host.as_str(), Self::LAN));
-        let plain_hosts = std::iter::once("localhost").chain(local_name.as_deref());
-        let published = plain_hosts.filter_map(|host| Some((host, self.published?)));
-        named.chain(published).map(|(host, number)| format!("http://{host}:{number}")).collect()
+
+        // All agents share the LAN port, at which the host name selects the agent.
+        if has_local_name {
+            addresses.push(format!("http://{agent}.local:{}", Self::LAN));
+        }
+        for host in &self.hosts {
+            if is_on_lan && !host.starts_with('*') {
+                addresses.push(format!("http://{host}:{}", Self::LAN));
+            }
+        }
+
+        if let Some(number) = self.published {
+            addresses.push(format!("http://localhost:{number}"));
+            if has_local_name {
+                addresses.push(format!("http://{agent}.local:{number}"));
+            }
+        }
+
+        addresses
     }
 
     /// Validates the fields that lead clients to this port of `spec`. Of the HTTP ports, only the
@@ -78,49 +109,57 @@ impl Port {
         is_first_http_port: bool,
     ) -> Result<(), SpecError> {
         let has_address = is_first_http_port || self.protocol == PortProtocol::Tcp;
-        let are_valid = |entries: &[String], is_valid: fn(&str) -> bool| {
-            entries.len() <= MAX_ENTRIES && entries.iter().all(|entry| is_valid(entry))
-        };
-        // A program or project listens on loopback, where the published number is open too.
-        let is_of_agent = |number| {
-            let is_on_loopback =
-                matches!(spec.runtime.kind(), RuntimeKind::Program | RuntimeKind::Project);
-            let number_on_host =
-                |port: &Self| if is_on_loopback { port.number } else { port.tcp_number() };
-            spec.ports.iter().any(|port| number_on_host(port) == Some(number))
-        };
-        let is_free = |number| {
-            number != 0 && !Self::RESERVED_FOR_NODES.contains(&number) && !is_of_agent(number)
-        };
         let with_address = "a TCP port or the first port that speaks HTTP: the address leads there";
-        let rules = [
-            (self.reach == PortReach::Cluster || has_address, "ports.reach", with_address),
-            (!self.affinity || has_address, "ports.affinity", with_address),
-            (
-                self.origins.is_empty() || has_address && are_valid(&self.origins, is_valid_origin),
+        require(self.reach == PortReach::Cluster || has_address, "ports.reach", with_address)?;
+        require(!self.affinity || has_address, "ports.affinity", with_address)?;
+
+        if !self.origins.is_empty() {
+            require(
+                has_address && is_valid_list(&self.origins, is_valid_origin),
                 "ports.origins",
                 "up to 16 names of agents or origins like http://localhost:3000, at a TCP port or \
                  the first port that speaks HTTP",
-            ),
-            (
-                self.hosts.is_empty()
-                    || is_first_http_port && are_valid(&self.hosts, is_valid_host),
+            )?;
+        }
+
+        if !self.hosts.is_empty() {
+            require(
+                is_first_http_port && is_valid_list(&self.hosts, is_valid_host),
                 "ports.hosts",
                 "up to 16 lower-case names like photos.example.org, outside of .local and \
                  .localhost, at the first port that speaks HTTP",
-            ),
-            (
-                self.published.is_none_or(|number| is_first_http_port && is_free(number)),
+            )?;
+        }
+
+        if let Some(number) = self.published {
+            require(
+                is_first_http_port && can_publish(spec, number),
                 "ports.published",
                 "the first port that speaks HTTP, and a number outside of 4700 to 4799 at which \
                  the agent does not listen itself",
-            ),
-        ];
-        match rules.into_iter().find(|(holds, ..)| !holds) {
-            Some((_, field, needs)) => Err(SpecError::Needs { field, needs }),
-            None => Ok(()),
+            )?;
         }
+
+        Ok(())
     }
+}
+
+fn is_valid_list(entries: &[String], is_valid: fn(&str) -> bool) -> bool {
+    entries.len() <= MAX_ENTRIES && entries.iter().all(|entry| is_valid(entry))
+}
+
+/// Returns `true` if neither the nodes nor the agent itself listen at the port `number`.
+fn can_publish(spec: &AgentSpec, number: u16) -> bool {
+    if number == 0 || Port::RESERVED_FOR_NODES.contains(&number) {
+        return false;
+    }
+
+    // A program or project listens on loopback, where the published number is open too.
+    let is_on_loopback = matches!(spec.runtime.kind(), RuntimeKind::Program | RuntimeKind::Project);
+    spec.ports.iter().all(|port| {
+        let number_on_host = if is_on_loopback { port.number } else { port.tcp_number() };
+        number_on_host != Some(number)
+    })
 }
 
 #[cfg(test)]

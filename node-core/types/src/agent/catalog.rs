@@ -1,4 +1,9 @@
 //! Catalog of one agent's data on one node: snapshots, the folder, and the last known holder.
+//!
+//! The *holder* is the node that used the agent's data folder last, and the *standby* is the member
+//! that would take over from it. A *tip* is a snapshot without a descendant, so two tips of one
+//! data set are a conflict. The catalog does no I/O: the runner reads and writes the files, records
+//! the result here, and persists the catalog. See `docs/internals/data.md` for the design.
 
 mod edits;
 mod recovery;
@@ -53,10 +58,11 @@ pub struct Catalog {
     pub has_originals: bool,
     /// Latest change that this node made since its start.
     last_change: Option<Change>,
-    /// [`Capture::boot_time`] of that change.
+    /// Value of [`Capture::boot_time`] at `last_change`; reveals a jump of the clock.
     #[serde(default)]
     boot_time: Wall,
-    /// Snapshots that have had a descendant, whose writers later versions may have dropped.
+    /// Snapshots that are known to have had a descendant. They are remembered because a later
+    /// version may have dropped their writer, and then no longer proves the ancestry.
     #[serde(default)]
     ancestors: BTreeSet<SnapshotId>,
     /// Copies on other members, as this node last saw them.
@@ -68,10 +74,10 @@ pub struct Catalog {
     /// Trial that marks the next snapshots of the folder.
     #[serde(default)]
     pub trial: Option<DataTrial>,
-    /// Latest replacement of the files that this node has begun, and not abandoned.
+    /// Latest restore or put that this node has begun, and not abandoned.
     #[serde(default)]
     pub replacement: Option<ReplacementStage>,
-    /// Snapshots from which a person could choose at a recent restore, with the time of that restore.
+    /// Snapshots that were available at a recent restore, each with the time of that restore.
     #[serde(default)]
     restore_sources: Vec<(SnapshotId, Wall)>,
 }
@@ -95,9 +101,10 @@ pub struct FolderState {
     pub version: Version,
     /// `true` if the latest attempt at a snapshot failed.
     pub is_behind: bool,
+    /// Whether this node knows that no other node took over while it was off.
     #[serde(default)]
     pub confirmation: Confirmation,
-    /// Snapshot of `version` from which the files descend.
+    /// Selects the snapshot from which the files descend, among the snapshots of `version`.
     #[serde(default)]
     pub amendment: Amendment,
     /// `true` if the folder has [`OutsideEdits`] about which no person has decided.
@@ -158,15 +165,24 @@ impl Catalog {
 
     /// Returns the snapshots that have no descendant in this catalog.
     pub fn tips(&self) -> impl Iterator<Item = &DataSnapshot> {
-        self.snapshots.iter().filter(|snapshot| {
-            let was_ancestor = self.ancestors.contains(&snapshot.id());
-            let descends =
-                if was_ancestor { Version::may_descend_from } else { Version::descends_from };
-            let is_later = |other: &DataSnapshot| {
-                (other.change != snapshot.change || other.amendment > snapshot.amendment)
-                    && descends(&other.version, &snapshot.version)
-            };
-            !self.snapshots.iter().rev().any(is_later)
+        self.snapshots.iter().filter(|snapshot| !self.has_descendant(snapshot))
+    }
+
+    /// Returns `true` if another snapshot in this catalog amends `snapshot` or descends from it.
+    fn has_descendant(&self, snapshot: &DataSnapshot) -> bool {
+        let is_known_ancestor = self.ancestors.contains(&snapshot.id());
+
+        self.snapshots.iter().rev().any(|other| {
+            if other.change == snapshot.change && other.amendment <= snapshot.amendment {
+                return false;
+            }
+
+            // A known ancestor stays one, even after later versions have dropped its writer.
+            if is_known_ancestor {
+                other.version.may_descend_from(&snapshot.version)
+            } else {
+                other.version.descends_from(&snapshot.version)
+            }
         })
     }
 
@@ -180,8 +196,10 @@ impl Catalog {
     #[must_use]
     pub fn folder_snapshot(&self) -> Option<&DataSnapshot> {
         let FolderState { version, amendment, .. } = self.folder.as_ref()?;
-        let is_exact = |own: &&DataSnapshot| own.version == *version && own.amendment == *amendment;
-        self.snapshots.iter().rfind(is_exact).or_else(|| self.snapshot(version))
+        self.snapshots
+            .iter()
+            .rfind(|snapshot| snapshot.version == *version && snapshot.amendment == *amendment)
+            .or_else(|| self.snapshot(version))
     }
 
     /// Returns `true` if an instance that begins with `start` can use the existing folder
@@ -189,6 +207,7 @@ impl Catalog {
     #[must_use]
     pub fn has_folder_for(&self, start: &DataStart) -> bool {
         let Some(folder) = &self.folder else { return false };
+
         let is_amended = start.snapshot.as_ref().is_some_and(|snapshot| {
             snapshot.version == folder.version && snapshot.amendment > folder.amendment
         });
@@ -198,26 +217,28 @@ impl Catalog {
     /// Returns `true` if `files`, read from the folder, have the names and bytes of its version.
     #[must_use]
     pub fn is_unchanged(&self, files: &SnapshotFiles) -> bool {
-        match self.folder_snapshot() {
-            Some(snapshot) => snapshot.files.digest == files.digest,
-            None => {
-                files.count == 0
-                    && self.folder.as_ref().is_some_and(|folder| folder.version.is_empty())
-            }
+        if let Some(snapshot) = self.folder_snapshot() {
+            return snapshot.files.digest == files.digest;
         }
+
+        // Without a snapshot to compare with, only a folder that was always empty is unchanged.
+        files.count == 0 && self.folder.as_ref().is_some_and(|folder| folder.version.is_empty())
     }
 
-    /// Returns the data with which another node continues from the folder; `None` unless the folder is
-    /// closed.
+    /// Returns the data with which another node continues from the folder; `None` unless the folder
+    /// is closed.
     #[must_use]
     pub fn successor_start(&self) -> Option<DataStart> {
-        let FolderState { holder, version, .. } =
-            self.folder.as_ref().filter(|folder| !folder.is_open())?;
+        let folder = self.folder.as_ref()?;
+        if folder.is_open() {
+            return None;
+        }
+
         Some(DataStart {
             snapshot: self.folder_snapshot().cloned(),
-            sources: vec![holder.node],
-            predecessor: Some(holder.clone()),
-            ..DataStart::empty(version.set)
+            sources: vec![folder.holder.node],
+            predecessor: Some(folder.holder.clone()),
+            ..DataStart::empty(folder.version.set)
         })
     }
 
@@ -229,20 +250,19 @@ impl Catalog {
     pub fn after_restart(&mut self) {
         self.last_change = None;
 
-        if let Some(folder) = &mut self.folder
-            && folder.confirmation == Confirmation::Confirmed
-            && self.copies.standby.is_some()
-        {
-            folder.confirmation = Confirmation::Provisional;
+        let Some(folder) = &mut self.folder else { return };
+        if folder.confirmation != Confirmation::Confirmed || self.copies.standby.is_none() {
+            return;
+        }
+        folder.confirmation = Confirmation::Provisional;
 
-            // A crash right after a snapshot leaves no later one that would carry the mark.
-            let is_last = |snapshot: &&mut DataSnapshot| {
-                folder.is_open()
-                    && snapshot.version == folder.version
-                    && snapshot.term == folder.holder.term
-            };
-            for snapshot in self.snapshots.iter_mut().filter(is_last) {
-                snapshot.precedence.is_provisional = true;
+        // After a crash right after a snapshot, there is no later snapshot that would carry the
+        // mark, so the existing snapshot gets it.
+        if folder.is_open() {
+            for snapshot in &mut self.snapshots {
+                if snapshot.version == folder.version && snapshot.term == folder.holder.term {
+                    snapshot.precedence.is_provisional = true;
+                }
             }
         }
     }
@@ -260,8 +280,11 @@ impl Catalog {
     pub fn add(&mut self, snapshot: DataSnapshot) {
         self.branch_if_reverted(&snapshot.version);
         self.label(&snapshot.version, snapshot.before_update);
-        if self.snapshot(&snapshot.version).is_none_or(|own| own.amendment < snapshot.amendment) {
-            // History that a retiring member passes on is older than the snapshots here.
+
+        let is_new =
+            self.snapshot(&snapshot.version).is_none_or(|own| own.amendment < snapshot.amendment);
+        if is_new {
+            // The snapshot may not be the latest: a retiring member passes on older history.
             self.insert(snapshot);
             self.prune();
         }
@@ -270,30 +293,30 @@ impl Catalog {
     /// Records a holder, unless a later one is known. The holder of another data set replaces the
     /// known one.
     pub fn record_holder(&mut self, holder: Holder) {
-        let updates_folder = |folder: &&mut FolderState| {
-            holder.state == HolderState::Open
-                && holder.node == folder.holder.node
-                && holder.supersedes(&folder.holder)
-        };
         // A later `Open` record about this node raises the term and round of the folder's holder.
         // The folder keeps its own state.
-        if let Some(folder) = self.folder.as_mut().filter(updates_folder) {
+        if let Some(folder) = &mut self.folder
+            && holder.state == HolderState::Open
+            && holder.node == folder.holder.node
+            && holder.supersedes(&folder.holder)
+        {
             let state = folder.holder.state.clone();
             folder.holder = Holder { state, ..holder };
             let folder_holder = folder.holder.clone();
-            return self.raise_holder(folder_holder);
+            self.raise_holder(folder_holder);
+        } else {
+            self.raise_holder(holder);
         }
-        self.raise_holder(holder);
     }
 
     /// Stores `holder` as the latest holder if it supersedes the known one, or belongs to another
     /// data set.
     fn raise_holder(&mut self, holder: Holder) {
-        if self
-            .holder
-            .as_ref()
-            .is_none_or(|current| current.set != holder.set || holder.supersedes(current))
-        {
+        let is_latest = match &self.holder {
+            Some(current) => current.set != holder.set || holder.supersedes(current),
+            None => true,
+        };
+        if is_latest {
             self.holder = Some(holder);
         }
     }
@@ -312,30 +335,56 @@ impl Catalog {
     pub fn open(&mut self, me: NodeId, start: &DataStart) {
         let holder = self.become_holder(me, start, HolderState::Open);
         let term = holder.term;
-        let is_own_and_provisional = |snapshot: &DataSnapshot| {
-            snapshot.precedence.is_provisional && (snapshot.node, snapshot.term) == (me, term)
-        };
-        let is_reused = self.has_folder_for(start);
-        let reusable_folder = self.folder.take().filter(|_| is_reused);
-        let amendment = start.snapshot.as_ref().map(|base| base.amendment).unwrap_or_default();
-        self.folder = Some(match reusable_folder {
-            Some(folder) if folder.holder.term == holder.term => FolderState { holder, ..folder },
-            Some(folder) => FolderState { holder, confirmation: Confirmation::Confirmed, ..folder },
-            None if start.snapshot.as_ref().is_some_and(is_own_and_provisional) => FolderState {
-                confirmation: Confirmation::Provisional,
-                amendment,
-                ..FolderState::new(holder, start.version())
-            },
-            None => FolderState { amendment, ..FolderState::new(holder, start.version()) },
-        });
+
+        self.open_folder(holder, start);
+        self.begin_trial(start, term);
+    }
+
+    /// Gives the folder to `holder`, which is the new record of this node.
+    fn open_folder(&mut self, holder: Holder, start: &DataStart) {
+        if self.has_folder_for(start)
+            && let Some(folder) = &mut self.folder
+        {
+            // Doubts about a successor apply only to the term in which they arose.
+            if folder.holder.term != holder.term {
+                folder.confirmation = Confirmation::Confirmed;
+            }
+            folder.holder = holder;
+            return;
+        }
+
+        let mut folder = FolderState::new(holder, start.version());
+        if let Some(base) = &start.snapshot {
+            folder.amendment = base.amendment;
+
+            let is_of_same_holder =
+                base.node == folder.holder.node && base.term == folder.holder.term;
+            if is_of_same_holder && base.precedence.is_provisional {
+                folder.confirmation = Confirmation::Provisional;
+            }
+        }
+        self.folder = Some(folder);
+    }
+
+    /// Sets the trial that marks the next snapshots, if `start` belongs to an update, and labels
+    /// the snapshot of the folder as the way back from that update.
+    fn begin_trial(&mut self, start: &DataStart, term: u64) {
         let base = self.folder_snapshot();
-        let begin = |update: Stamp| {
-            let begun = base.and_then(|base| base.trial).filter(|trial| trial.update == update);
-            let position = base.map_or(0, |base| base.change.count);
-            begun.unwrap_or(DataTrial { update, before: base.map(|base| base.files), position })
-        };
-        let trial = start.trial.map(begin);
-        if let Some(base) = base.filter(|base| trial.is_none() || base.trial != trial) {
+
+        // An instance that restarts during a trial continues it, with the same way back.
+        if let Some(begun) = base.and_then(|base| base.trial)
+            && start.trial == Some(begun.update)
+        {
+            self.trial = Some(begun);
+            return;
+        }
+
+        let trial = start.trial.map(|update| DataTrial {
+            update,
+            before: base.map(|base| base.files),
+            position: base.map_or(0, |base| base.change.count),
+        });
+        if let Some(base) = base {
             let version = base.version.clone();
             self.label(&version, start.before_update.map(|label| BeforeUpdate { term, ..label }));
         }
@@ -347,11 +396,12 @@ impl Catalog {
         self.trial.take_if(|trial| trial.update == update);
     }
 
-    /// Records `capture`, the files from before a trial, as a snapshot beside which the changes of
-    /// the trial are a conflict. Returns the start from that snapshot.
+    /// Records `capture`, the files from before a trial, as a new snapshot, and returns the start
+    /// from it. The snapshot branches off before the trial, whose changes thus become a conflict.
     pub fn undo_trial(&mut self, me: NodeId, start: &DataStart, capture: &Capture) -> DataStart {
         let fork = start.fork.or(start.trial_to_undo().map(|trial| trial.position));
         self.put(me, &DataStart { fork, ..start.clone() }, capture);
+
         DataStart {
             snapshot: self.snapshots.last().cloned(),
             sources: vec![me],
@@ -370,14 +420,17 @@ impl Catalog {
     }
 
     /// Records a snapshot in which only access rights have changed. It is a new version, so that no
-    /// other side replaces it unnoticed, but yields to any work.
+    /// other side of a conflict replaces it unnoticed, but it loses to a side with real changes.
     pub fn capture_modes(&mut self, capture: &Capture) {
         self.record(&Capture { is_incidental: true, ..*capture }, false);
     }
 
+    /// Adds `capture` to the history of the folder, as a new version unless `is_unchanged`. Closes
+    /// the folder if the program no longer runs.
     fn record(&mut self, capture: &Capture, is_unchanged: bool) {
         let parent = self.folder_snapshot().cloned();
         let Some(mut folder) = self.folder.take() else { return };
+
         if !is_unchanged {
             // `Crashed` promises that at most one interval of changes followed the previous
             // snapshot. That does not hold if the latest attempt at a snapshot failed.
@@ -385,6 +438,7 @@ impl Catalog {
             let cause = if is_late { SnapshotCause::Stopped } else { capture.cause };
             let is_incidental = capture.is_incidental && !folder.is_behind;
             let capture = Capture { cause, is_incidental, ..*capture };
+
             folder.version =
                 self.add_child(&folder.version, parent.as_ref(), &folder.holder, &capture);
             self.mark_confirmation(&mut folder);
@@ -394,16 +448,21 @@ impl Catalog {
         } else {
             self.add_empty(&folder, capture);
         }
+
         folder.is_behind = false;
         if capture.cause != SnapshotCause::Running {
             // A change to a closed folder starts a new round, so that the new holder record
             // supersedes the old one.
-            folder.holder.round += u64::from(!is_unchanged && !folder.is_open());
+            if !is_unchanged && !folder.is_open() {
+                folder.holder.round += 1;
+            }
             folder.holder.state = HolderState::Closed(folder.version.clone());
+
             if self.holder.as_ref().is_some_and(|current| folder.holder.supersedes(current)) {
                 self.holder = Some(folder.holder.clone());
             }
         }
+
         self.folder = Some(folder);
         self.prune();
     }
@@ -422,20 +481,28 @@ impl Catalog {
         replacement: &Replacement,
         capture: &Capture,
     ) {
+        // A result that descends from both sides of a conflict ends the conflict.
         let mut base = start.version();
-        if let Some(side) = replacement.resolves.as_ref().filter(|side| side.set == start.set) {
+        if let Some(side) = &replacement.resolves
+            && side.set == start.set
+        {
             base = base.merged(side);
         }
+
         if replacement.cause == SnapshotCause::Restored {
             self.keep_sources(capture.taken);
         }
         self.put_after(me, start, base, capture);
 
-        if let (Some(_), Some(replaced)) = (replacement.fork, &start.snapshot)
-            && let Some(result) = self.snapshots.last_mut().filter(|it| it.overrules(replaced))
+        // A side that a person has rolled back is reported only as a notice.
+        if replacement.fork.is_some()
+            && let Some(replaced) = &start.snapshot
+            && let Some(result) = self.snapshots.last_mut()
+            && result.overrules(replaced)
         {
             result.precedence.undone.push(replaced.change);
         }
+
         self.replacement = Some(ReplacementStage::Applied { id: replacement.id });
     }
 
@@ -444,18 +511,28 @@ impl Catalog {
         self.replacement.take_if(|stage| stage.id() == id && stage.prepared_tree().is_some());
     }
 
+    /// Records files from a user as a child of `base`, with `me` as the holder. If `start` has a
+    /// fork, the snapshot branches off there instead, and overrules the snapshot of `start`.
     fn put_after(&mut self, me: NodeId, start: &DataStart, mut base: Version, capture: &Capture) {
         let mut holder = self.become_holder(me, start, HolderState::Open);
         let capture = Capture { has_served: true, os: None, ..*capture };
         self.trial = None;
-        if let Some(fork) = start.fork.filter(|fork| *fork < base.position()) {
-            self.overruled.extend(start.snapshot.as_ref().map(|replaced| replaced.change));
+
+        if let Some(fork) = start.fork
+            && fork < base.position()
+        {
+            if let Some(replaced) = &start.snapshot {
+                self.overruled.push(replaced.change);
+            }
             base = base.up_to(fork);
         }
 
         let version = self.add_child(&base, start.snapshot.as_ref(), &holder, &capture);
-        // New files tell the holder nothing about a successor.
-        if let Some((folder, snapshot)) = self.folder.as_ref().zip(self.snapshots.last_mut()) {
+
+        // New files do not prove that no successor exists, so a provisional holder stays so.
+        if let Some(folder) = &self.folder
+            && let Some(snapshot) = self.snapshots.last_mut()
+        {
             snapshot.precedence.is_provisional = folder.holder.set == holder.set
                 && folder.holder.term == holder.term
                 && folder.confirmation == Confirmation::Provisional;
@@ -472,6 +549,7 @@ impl Catalog {
         let base = self.folder_snapshot().map(DataSnapshot::id);
         self.snapshots
             .retain(|snapshot| !ids.contains(&snapshot.id()) || Some(snapshot.id()) == base);
+
         if self.snapshots.is_empty() && self.folder.is_none() {
             self.holder = None;
         }
@@ -482,12 +560,13 @@ impl Catalog {
     pub fn lose_snapshots(&mut self) {
         self.snapshots.clear();
         if let Some(folder) = &mut self.folder {
-            (folder.holder.state, folder.is_behind) = (HolderState::Open, true);
+            folder.holder.state = HolderState::Open;
+            folder.is_behind = true;
         }
     }
 
-    /// Returns the oldest snapshot that is no tip, no way back and not the base of the folder, and
-    /// may thus be deleted to make room.
+    /// Returns the oldest snapshot that may be deleted to make room. Tips, the snapshot of the
+    /// folder, and snapshots from before recent updates are never returned.
     #[must_use]
     pub fn expendable(&self) -> Option<&DataSnapshot> {
         let required_ids = self.required_snapshot_ids();
@@ -497,12 +576,16 @@ impl Catalog {
     /// Makes `me` the successor of `start.predecessor`, and returns the new holder record. A node
     /// that became known as the holder after `start` was decided keeps its later term.
     fn become_holder(&mut self, me: NodeId, start: &DataStart, state: HolderState) -> Holder {
-        let folder = self.folder.as_ref().map(|folder| &folder.holder);
-        let own_records = self.holder.iter().chain(folder).filter(|holder| holder.node == me);
-        let candidates =
-            start.predecessor.iter().chain(own_records).filter(|holder| holder.set == start.set);
-        let latest =
-            candidates.reduce(|latest, next| if next.supersedes(latest) { next } else { latest });
+        let folder_holder = self.folder.as_ref().map(|folder| &folder.holder);
+        let own_records =
+            self.holder.iter().chain(folder_holder).filter(|holder| holder.node == me);
+        let latest = start
+            .predecessor
+            .iter()
+            .chain(own_records)
+            .filter(|holder| holder.set == start.set)
+            .reduce(|latest, next| if next.supersedes(latest) { next } else { latest });
+
         let min_term = start.snapshot.as_ref().map_or(0, |snapshot| snapshot.term);
         let (term, round) = match latest {
             // A node that is still the latest holder keeps its term, and starts a new round.
@@ -512,6 +595,7 @@ impl Catalog {
             Some(previous) => (previous.term.max(min_term) + 1, 0),
             None => (min_term + 1, 0),
         };
+
         let holder = Holder { set: start.set, node: me, term, round, state };
         self.raise_holder(holder.clone());
         self.overruled.clone_from(&start.conflicts);
@@ -527,7 +611,11 @@ impl Catalog {
         capture: &Capture,
     ) -> Version {
         let change = self.next_change(base, parent, capture);
-        let work = (!capture.is_incidental).then_some(change);
+        let work = if capture.is_incidental { None } else { Some(change) };
+        let served =
+            if capture.has_served { Some(change) } else { parent.and_then(|parent| parent.served) };
+
+        // The writers of copies on other members stay, so that these copies remain ancestors.
         let mut version = base.with(change);
         version.trim(|writer| self.copies.writers.values().any(|copied| *copied == writer));
 
@@ -541,11 +629,7 @@ impl Catalog {
             cause: capture.cause,
             pause_us: capture.pause.map(|pause| pause.saturating_micros()),
             term: holder.term,
-            served: if capture.has_served {
-                Some(change)
-            } else {
-                parent.and_then(|parent| parent.served)
-            },
+            served,
             trial: self.trial,
             os: capture.os.map(str::to_owned).or_else(|| parent?.os.clone()),
             precedence: SideRecord::inherit(parent, &self.overruled, work),
@@ -559,17 +643,20 @@ impl Catalog {
     /// Returns `true` if a program has made provisional changes that have to be established, which
     /// takes a snapshot even of an idle folder.
     fn has_overdue_changes(&self) -> bool {
-        let is_overdue = |folder: &FolderState| folder.confirmation == Confirmation::Overdue;
-        let is_since_restart = |snapshot: &DataSnapshot| {
-            Some(snapshot.change) == self.last_change && snapshot.cause != SnapshotCause::Crashed
-        };
-        self.folder.as_ref().is_some_and(is_overdue)
-            && self.folder_snapshot().is_some_and(is_since_restart)
+        let Some(folder) = &self.folder else { return false };
+        if folder.confirmation != Confirmation::Overdue {
+            return false;
+        }
+
+        // The snapshot after a crash has only changes from before the restart of the node.
+        let Some(snapshot) = self.folder_snapshot() else { return false };
+        Some(snapshot.change) == self.last_change && snapshot.cause != SnapshotCause::Crashed
     }
 
     /// Records the confirmation of `folder` in the snapshot that was added last.
     fn mark_confirmation(&mut self, folder: &mut FolderState) {
         let Some(snapshot) = self.snapshots.last_mut() else { return };
+
         snapshot.precedence.is_provisional = folder.confirmation == Confirmation::Provisional;
         if folder.confirmation == Confirmation::Overdue {
             snapshot.precedence.established = Some((snapshot.change, snapshot.term));
@@ -577,8 +664,8 @@ impl Catalog {
         }
     }
 
-    /// Returns the tips, the snapshot of the folder, those from before recent updates, and recovered
-    /// ones, any of which may have been a tip.
+    /// Returns the snapshots that must stay: the tips, the snapshot of the folder, and snapshots
+    /// from before recent updates. Recovered snapshots stay too, because any may have been a tip.
     fn required_snapshot_ids(&self) -> BTreeSet<SnapshotId> {
         self.tips()
             .chain(self.folder_snapshot())
@@ -591,34 +678,52 @@ impl Catalog {
     /// Thins out the history of each data set.
     fn prune(&mut self) {
         self.drop_outdated_amendments();
+
         let mut retained_ids = self.required_snapshot_ids();
         retained_ids.extend(self.ids_around_restores());
         let sets: BTreeSet<DataSetId> =
             self.snapshots.iter().map(|snapshot| snapshot.version.set).collect();
         for set in sets {
-            let newest_first =
-                || self.snapshots.iter().rev().filter(|snapshot| snapshot.version.set == set);
-            retained_ids.extend(newest_first().take(Self::RECENT_SNAPSHOTS).map(DataSnapshot::id));
-            let is_notable = |snapshot: &&DataSnapshot| {
-                use SnapshotCause::{Killed, Put, Restored};
-                matches!(snapshot.cause, Killed | Put | Restored)
-            };
-            for snapshot in newest_first().filter(is_notable).take(Self::RECENT_SNAPSHOTS) {
-                retained_ids.extend([snapshot.id()].into_iter().chain(snapshot.parent));
-            }
-            // These stay beyond their week, which a wrong clock may have cut short.
-            let before_updates = newest_first().filter(|snapshot| snapshot.before_update.is_some());
-            retained_ids.extend(before_updates.take(Self::RECENT_SNAPSHOTS).map(DataSnapshot::id));
-            for (minutes, count) in Self::RETENTION_PERIODS {
-                let mut periods = BTreeSet::new();
-                let last_of_each_period = newest_first()
-                    .filter(|snapshot| periods.insert(snapshot.taken.0 / 60_000 / minutes));
-                retained_ids.extend(last_of_each_period.take(count).map(DataSnapshot::id));
-            }
+            retained_ids.extend(self.retained_history(set));
         }
 
         let tip_ids = self.tips().map(DataSnapshot::id).collect();
         self.ancestors = &retained_ids - &tip_ids;
         self.snapshots.retain(|snapshot| retained_ids.contains(&snapshot.id()));
+    }
+
+    /// Returns the snapshots of `set` that the retention rules keep; an id may appear repeatedly.
+    fn retained_history(&self, set: DataSetId) -> Vec<SnapshotId> {
+        use SnapshotCause::{Killed, Put, Restored};
+
+        let newest_first =
+            || self.snapshots.iter().rev().filter(|snapshot| snapshot.version.set == set);
+        let mut ids: Vec<SnapshotId> =
+            newest_first().take(Self::RECENT_SNAPSHOTS).map(DataSnapshot::id).collect();
+
+        // These causes may have damaged or replaced files, so the parent snapshot stays too.
+        let notable =
+            newest_first().filter(|snapshot| matches!(snapshot.cause, Killed | Put | Restored));
+        for snapshot in notable.take(Self::RECENT_SNAPSHOTS) {
+            ids.push(snapshot.id());
+            ids.extend(snapshot.parent);
+        }
+
+        // The latest snapshots from before updates stay beyond their week, because a wrong clock
+        // may have cut that week short.
+        let before_updates = newest_first().filter(|snapshot| snapshot.before_update.is_some());
+        ids.extend(before_updates.take(Self::RECENT_SNAPSHOTS).map(DataSnapshot::id));
+
+        for (minutes, count) in Self::RETENTION_PERIODS {
+            let mut periods = BTreeSet::new();
+            for snapshot in newest_first() {
+                let period = snapshot.taken.0 / 60_000 / minutes;
+                if periods.len() < count && periods.insert(period) {
+                    ids.push(snapshot.id());
+                }
+            }
+        }
+
+        ids
     }
 }

@@ -1,4 +1,8 @@
 //! Confinement of programs, and the isolation that nodes may demand.
+//!
+//! A [`Confinement`] lists the paths that a program may use; the kernel denies it all others.
+//! [`Isolation`] grades programs and containers alike, so that a node can refuse agents of other
+//! users that would reach its files.
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -46,11 +50,13 @@ impl Confinement {
         if self.paths().any(|path| !path.starts_with('/')) {
             return Err(SpecError::Needs { field: "confinement", needs: "absolute paths" });
         }
+
         let value = self.paths().count() as u64;
         if value > Self::MAX_PATHS {
             let field = "the number of paths in confinement";
             return Err(SpecError::OutOfBounds { field, value, min: 0, max: Self::MAX_PATHS });
         }
+
         Ok(())
     }
 
@@ -82,8 +88,8 @@ impl Runtime {
         if let Self::Program(program) = self { program.confinement.as_ref() } else { None }
     }
 
-    /// Returns the isolation of an agent. An endpoint has none, because it opens any local server to
-    /// the cluster.
+    /// Returns the isolation of an agent. An endpoint has none, because it opens any local server
+    /// to the cluster.
     #[must_use]
     pub fn isolation(&self) -> Isolation {
         match self {

@@ -1,4 +1,8 @@
 //! Edits of a specification after which an agent would not find its data.
+//!
+//! Renaming a volume or adding replicas looks harmless, but would start the agent with an empty
+//! folder. [`AgentSpec::check_continuity`] refuses such an edit, with a message that tells the user
+//! how to make the change safely.
 
 use crate::{
     agent::{AgentSpec, Project, Runtime},
@@ -74,8 +78,11 @@ pub enum ContinuityError {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct VolumeUse<'a> {
     service: &'a str,
+    /// Name of the volume, or absolute path on the computer.
     source: &'a str,
+    /// Mount point in the container.
     path: &'a str,
+    /// Whether the source is a named volume that belongs to the project.
     is_own_volume: bool,
     is_writable: bool,
 }
@@ -112,16 +119,20 @@ impl AgentSpec {
         }
 
         if previous.data.is_none() {
-            Ok(())
-        } else if self.data.is_none() {
-            Err(ContinuityError::NoFolder { name })
-        } else if (self.replica_count() == 1) != (previous.replica_count() == 1) {
-            Err(ContinuityError::Replicas { name })
-        } else if self.runtime.kind() != previous.runtime.kind() {
-            Err(ContinuityError::Runtime { name })
-        } else {
-            Ok(())
+            return Ok(());
         }
+
+        if self.data.is_none() {
+            return Err(ContinuityError::NoFolder { name });
+        }
+        if (self.replica_count() == 1) != (previous.replica_count() == 1) {
+            return Err(ContinuityError::Replicas { name });
+        }
+        if self.runtime.kind() != previous.runtime.kind() {
+            return Err(ContinuityError::Runtime { name });
+        }
+
+        Ok(())
     }
 }
 
@@ -139,29 +150,42 @@ fn keeps_home(old: &Project, new: &Project) -> bool {
 fn check_volumes(old: &Project, new: &Project) -> Result<(), ContinuityError> {
     let new_uses = volume_uses(new);
     let old_uses = volume_uses(old);
+
     for before in old_uses.iter().filter(|before| before.is_writable) {
+        // Split the new mounts of this service by whether they still have the same source. If the
+        // service is gone, any added service may be the same one under a new name.
         let has_service = new.services.contains_key(before.service);
-        let is_same_service = |after: &&VolumeUse<'_>| {
-            after.service == before.service
-                || !has_service && !old.services.contains_key(after.service)
-        };
-        let (kept, others): (Vec<VolumeUse<'_>>, Vec<_>) =
-            new_uses.iter().filter(is_same_service).partition(|after| {
-                (after.source, after.is_own_volume) == (before.source, before.is_own_volume)
-            });
+        let mut kept = Vec::new();
+        let mut others = Vec::new();
+        for &after in &new_uses {
+            let may_be_renamed = !has_service && !old.services.contains_key(after.service);
+            if after.service != before.service && !may_be_renamed {
+                continue;
+            }
+
+            if after.source == before.source && after.is_own_volume == before.is_own_volume {
+                kept.push(after);
+            } else {
+                others.push(after);
+            }
+        }
+
+        // A read-only mount at another path is the way to give up a volume on purpose.
         if kept.iter().any(|after| after.path == before.path || !after.is_writable) {
             continue;
         }
 
-        // People move the folders of a computer themselves, and then change the path.
+        // One folder of the computer may replace another, because people move such folders
+        // themselves, and then change the path.
         let is_replaced = others.iter().any(|after| {
             after.path == before.path && (before.is_own_volume || after.is_own_volume)
         });
         let is_dropped = has_service && before.is_own_volume && kept.is_empty();
         let is_moved = !kept.is_empty() && kept.iter().all(|after| !old_uses.contains(after));
 
-        let [service, volume, path] =
-            [before.service, before.source, before.path].map(str::to_owned);
+        let service = before.service.to_owned();
+        let volume = before.source.to_owned();
+        let path = before.path.to_owned();
         if is_replaced || is_dropped {
             return Err(ContinuityError::Volume { service, volume, path });
         }
@@ -169,23 +193,31 @@ fn check_volumes(old: &Project, new: &Project) -> Result<(), ContinuityError> {
             return Err(ContinuityError::Path { service, volume, path });
         }
     }
+
     Ok(())
 }
 
 /// Returns `true` if nothing in an edit can tell a service to look for its files elsewhere.
 fn uses_same_paths(old: &Project, new: &Project, service: &str) -> bool {
-    old.services.get(service).zip(new.services.get(service)).is_some_and(|(old, new)| {
-        (&old.image, &old.entrypoint, &old.command, &old.env, &old.folder)
-            == (&new.image, &new.entrypoint, &new.command, &new.env, &new.folder)
-    })
+    let (Some(before), Some(after)) = (old.services.get(service), new.services.get(service)) else {
+        return false;
+    };
+
+    before.image == after.image
+        && before.entrypoint == after.entrypoint
+        && before.command == after.command
+        && before.env == after.env
+        && before.folder == after.folder
 }
 
+/// Parses the mounts of all services, which have the form `SOURCE:PATH[:OPTIONS]`.
 fn volume_uses(project: &Project) -> Vec<VolumeUse<'_>> {
     let mut uses = Vec::new();
     for (name, service) in &project.services {
         for volume in &service.volumes {
             let Some((source, rest)) = volume.split_once(':') else { continue };
             let (path, options) = rest.split_once(':').unwrap_or((rest, ""));
+
             uses.push(VolumeUse {
                 service: name,
                 source,
@@ -196,6 +228,7 @@ fn volume_uses(project: &Project) -> Vec<VolumeUse<'_>> {
             });
         }
     }
+
     uses
 }
 

@@ -17,7 +17,7 @@ pub(crate) fn check_limit(
         Some(value) if !(1..=max).contains(&value) => {
             Err(SpecError::OutOfBounds { field, value: value.into(), min: 1, max: max.into() })
         }
-        Some(_) | None => Ok(()),
+        _ => Ok(()),
     }
 }
 
@@ -30,6 +30,7 @@ impl AgentSpec {
             let needs = "a program or a container";
             return Err(SpecError::Needs { field: FIELD, needs });
         }
+
         check_limit(FIELD, self.limits.cpu_percent, AgentLimits::MAX_CPU_PERCENT)
     }
 }

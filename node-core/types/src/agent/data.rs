@@ -1,4 +1,9 @@
 //! Data folder of an agent, and the operations of a host on it.
+//!
+//! The node's state machine decides what happens to the data. The *host*, which is the part of the
+//! node that runs agents (`covey-runner`), works on the files. It receives a [`DataStart`] or a
+//! [`DataOperation`], and answers with a [`DataReport`]. `docs/internals/data.md` explains holders,
+//! standbys and the other terms.
 
 use std::{sync::Arc, time::Duration};
 
@@ -51,8 +56,8 @@ impl DataFolder {
         Duration::from_secs(self.max_loss_s.max(self.copy_every_s.saturating_mul(3)))
     }
 
-    /// Returns the time until the next snapshot, after one that took `cost`. Snapshots take at most a
-    /// tenth of the time, as long as three of them fit into [`Self::max_loss`].
+    /// Returns the time until the next snapshot, after one that took `cost`. Snapshots take at most
+    /// a tenth of the time, as long as three of them fit into [`Self::max_loss`].
     #[must_use]
     pub fn interval(&self, cost: Duration) -> Duration {
         let cost_based_interval = cost.saturating_mul(9).min(self.max_loss() / 3);
@@ -82,7 +87,7 @@ pub struct DataStart {
     pub sources: Vec<NodeId>,
     /// Holder that the instance succeeds.
     pub predecessor: Option<Holder>,
-    /// Stamp of the update in whose trial the instance is.
+    /// Stamp of the update that this instance tries out; `None` outside of a trial.
     #[serde(default)]
     pub trial: Option<Stamp>,
     /// Label for the snapshot with which that trial begins.
@@ -91,7 +96,7 @@ pub struct DataStart {
     /// `true` if the instance begins with the files from before the trial of `snapshot`.
     #[serde(default)]
     pub undoes_trial: bool,
-    /// Last changes of the sides with which the agent does not continue.
+    /// Last change of each conflicting snapshot with which the agent does not continue.
     #[serde(default)]
     pub conflicts: Vec<Change>,
     /// Position at which files that replace those of `snapshot` branch off its history, so that
@@ -125,7 +130,10 @@ impl DataStart {
     /// Returns the trial whose changes are undone before the start.
     #[must_use]
     pub fn trial_to_undo(&self) -> Option<DataTrial> {
-        self.snapshot.as_ref()?.trial.filter(|_| self.undoes_trial)
+        if !self.undoes_trial {
+            return None;
+        }
+        self.snapshot.as_ref()?.trial
     }
 
     /// Parses the state of an agent; returns `None` for the state of an agent without a data
@@ -138,9 +146,10 @@ impl DataStart {
     /// Returns the version to continue from.
     #[must_use]
     pub fn version(&self) -> Version {
-        self.snapshot
-            .as_ref()
-            .map_or_else(|| Version::empty(self.set), |snapshot| snapshot.version.clone())
+        match &self.snapshot {
+            Some(snapshot) => snapshot.version.clone(),
+            None => Version::empty(self.set),
+        }
     }
 }
 

@@ -24,8 +24,9 @@ pub struct FieldChange {
 
 impl fmt::Display for FieldChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let [before, after] = [&self.before, &self.after].map(|text| text.as_deref());
-        write!(f, "{}: {} → {}", self.field, before.unwrap_or("–"), after.unwrap_or("–"))
+        let before = self.before.as_deref().unwrap_or("–");
+        let after = self.after.as_deref().unwrap_or("–");
+        write!(f, "{}: {before} → {after}", self.field)
     }
 }
 
@@ -39,33 +40,44 @@ const ENTRY_KEYS: [&str; 3] = ["name", "path", "on"];
 pub fn between(before: &AgentSpec, after: &AgentSpec) -> Vec<FieldChange> {
     let mut changes = Vec::new();
     if before.document() != after.document() {
-        let [old, new] = [before, after].map(|spec| {
-            let document = spec.document()?;
-            let state = if document.is_edited { " (not in the file)" } else { "" };
-            Some(format!("{}{state}", document.revision()?))
-        });
-        changes.push(change(TEXT_FIELD, old, new));
+        changes.push(change(TEXT_FIELD, revision_text(before), revision_text(after)));
     }
+    compare("", &json_without_document(before), &json_without_document(after), &mut changes);
 
-    let [before, after] = [before, after].map(|spec| {
-        let mut spec = spec.clone();
-        spec.set_document(None);
-        // Cannot fail: all fields can be serialized as JSON.
-        serde_json::to_value(spec).unwrap_or_default()
+    // Leave out fields that Covey derives: skipped images, and the id of an image whose new digest
+    // is listed already.
+    let redundant_ids: Vec<String> = changes
+        .iter()
+        .filter_map(|change| change.field.strip_suffix(".digest"))
+        .map(|service| format!("{service}.image_id"))
+        .collect();
+    changes.retain(|change| {
+        !redundant_ids.contains(&change.field) && !is_skipped_image(&change.field)
     });
-    compare("", &before, &after, &mut changes);
 
-    // Covey derives these fields, and an id says nothing beside its digest.
-    let digests = changes.iter().filter_map(|change| change.field.strip_suffix(".digest"));
-    let ids: Vec<String> = digests.map(|service| format!("{service}.image_id")).collect();
-    changes.retain(|change| !ids.contains(&change.field) && !is_skipped_image(&change.field));
     changes
+}
+
+/// Returns the value of [`TEXT_FIELD`]; `None` if the agent has no stored compose text.
+fn revision_text(spec: &AgentSpec) -> Option<String> {
+    let document = spec.document()?;
+    let state = if document.is_edited { " (not in the file)" } else { "" };
+    Some(format!("{}{state}", document.revision()?))
+}
+
+fn json_without_document(spec: &AgentSpec) -> Value {
+    let mut spec = spec.clone();
+    spec.set_document(None);
+
+    // Cannot fail: all fields can be serialized as JSON.
+    serde_json::to_value(spec).unwrap_or_default()
 }
 
 fn is_skipped_image(field: &str) -> bool {
     field.ends_with(".skipped_image") && !field.contains(".env.") && !field.contains(".labels.")
 }
 
+/// Compares two values of `field` recursively, and appends their differences to `changes`.
 fn compare(field: &str, before: &Value, after: &Value, changes: &mut Vec<FieldChange>) {
     if before == after {
         return;
@@ -74,15 +86,21 @@ fn compare(field: &str, before: &Value, after: &Value, changes: &mut Vec<FieldCh
         changes.push(change(field, text(field, before), text(field, after)));
         return;
     };
-    let count = changes.len();
-    for key in old.keys().chain(new.keys()).collect::<BTreeSet<_>>() {
+
+    let count_before = changes.len();
+    let keys: BTreeSet<_> = old.keys().chain(new.keys()).collect();
+    for key in keys {
         let path = if field.is_empty() { key.clone() } else { format!("{field}.{key}") };
-        let [old, new] = [&old, &new].map(|entries| entries.get(key).unwrap_or(&Value::Null));
-        compare(&path, old, new, changes);
+        let old_child = old.get(key).unwrap_or(&Value::Null);
+        let new_child = new.get(key).unwrap_or(&Value::Null);
+        compare(&path, old_child, new_child, changes);
     }
-    // The order matters, because the first port is the address. So does the presence of an object
-    // with only empty fields, such as a confinement.
-    if changes.len() == count && !(old.is_empty() && new.is_empty()) {
+
+    // Values with equal children can still differ. The order of a list matters, because the first
+    // port is the address. So does the presence of an object with only empty fields, such as a
+    // confinement.
+    let has_children = !old.is_empty() || !new.is_empty();
+    if has_children && changes.len() == count_before {
         changes.push(change(field, outline(before), outline(after)));
     }
 }
@@ -97,9 +115,15 @@ fn children(value: &Value) -> Option<Map<String, Value>> {
         Value::Null => Some(Map::new()),
         Value::Object(fields) => Some(fields.clone()),
         Value::Array(entries) => {
-            let keyed =
-                entries.iter().map(|entry| Some((key_of(entry)?.to_owned(), entry.clone())));
-            keyed.collect::<Option<Map<_, _>>>().filter(|keyed| keyed.len() == entries.len())
+            // A list is compared entry by entry only if each entry has a key of its own.
+            let mut by_key = Map::new();
+            for entry in entries {
+                let key = key_of(entry)?.to_owned();
+                if by_key.insert(key, entry.clone()).is_some() {
+                    return None;
+                }
+            }
+            Some(by_key)
         }
         Value::Bool(_) | Value::Number(_) | Value::String(_) => None,
     }
@@ -114,9 +138,12 @@ fn outline(value: &Value) -> Option<String> {
     if value.is_object() {
         return Some("on".to_owned());
     }
-    Some(value.as_array()?.iter().filter_map(key_of).collect::<Vec<_>>().join(" "))
+
+    let keys: Vec<_> = value.as_array()?.iter().filter_map(key_of).collect();
+    Some(keys.join(" "))
 }
 
+/// Formats a value for people. The contents of a file appear only as their size and hash.
 fn text(field: &str, value: &Value) -> Option<String> {
     match value {
         Value::Null => None,
@@ -136,8 +163,10 @@ fn text(field: &str, value: &Value) -> Option<String> {
 
 /// Returns an entry of a list, in quotes unless it is one word.
 fn word(value: &Value) -> String {
-    let is_word = |text: &&str| !text.is_empty() && !text.contains(char::is_whitespace);
-    value.as_str().filter(is_word).map_or_else(|| value.to_string(), str::to_owned)
+    match value.as_str() {
+        Some(text) if !text.is_empty() && !text.contains(char::is_whitespace) => text.to_owned(),
+        _ => value.to_string(),
+    }
 }
 
 #[cfg(test)]

@@ -1,75 +1,88 @@
 //! Validation of agents whose server runs already: on the node, or behind a URL.
+//!
+//! Such an agent is called an *endpoint*. Covey shares the server with the cluster, but neither
+//! starts nor stops it, which rules out several options of ordinary agents.
 
-use crate::agent::{AgentSpec, PlacementStrategy, Port, PortProtocol, Runtime, SpecError};
+use crate::agent::{
+    AgentSpec, PlacementStrategy, Port, PortProtocol, Runtime, SpecError, spec::require,
+};
 
 impl AgentSpec {
     /// Returns `true` if the agent serves language models.
     #[must_use]
     pub fn serves_models(&self) -> bool {
-        matches!(self.runtime, Runtime::Endpoint { url: Some(_), .. }) && !self.is_remote_mcp()
-            || self.ports.iter().any(|port| port.protocol == PortProtocol::Openai)
+        let is_hosted_api =
+            matches!(self.runtime, Runtime::Endpoint { url: Some(_), .. }) && !self.is_remote_mcp();
+        is_hosted_api || self.ports.iter().any(|port| port.protocol == PortProtocol::Openai)
     }
 
     /// Validates the agent of a server that listens at `port`, or of an API at `url`.
     pub(super) fn check_endpoint(&self, port: u16, url: Option<&str>) -> Result<(), SpecError> {
-        let only_port = self.ports.first().filter(|_| self.ports.len() == 1);
-        let is_api = url.is_some();
-        // Each rule is (condition that must hold, field, requirement for the error message).
-        let rules = [
-            (
-                is_api || port != 0 && !Port::RESERVED_FOR_NODES.contains(&port),
-                "runtime.port",
-                "the port of a server, outside of 4700 to 4799, the ports of Covey itself",
-            ),
-            (
-                url.is_none_or(|url| port == 0 && is_keyless_http_url(url)),
-                "runtime.url",
-                "an address like https://api.example.com/v1, without a key, and no runtime.port",
-            ),
-            (
-                is_api
-                    || only_port
-                        .is_some_and(|port| port.protocol.is_http() && port.number.is_none()),
-                "ports",
-                "one port that speaks HTTP; runtime.port is its number",
-            ),
-            (
-                !is_api || self.ports.is_empty(),
-                "ports",
-                "a server on the computer: an API at a URL has no address in the cluster",
-            ),
-            (
-                !is_api || self.secrets.len() <= 1,
-                "secrets",
-                "a single name for an API at a URL: that of its key",
-            ),
-            (
-                is_api || self.placement.strategy == PlacementStrategy::Pinned,
-                "the runtime endpoint",
-                "the strategy pinned: its server runs on one computer",
-            ),
-            (self.replicas == 1, "replicas", "a program: the server of an endpoint runs once"),
-            (
-                self.class.permits_duplicates(),
-                "class",
-                "a program: Covey does not end the server of an endpoint",
-            ),
-        ];
-        match rules.into_iter().find(|(is_met, ..)| !is_met) {
-            Some((_, field, needs)) => Err(SpecError::Needs { field, needs }),
-            None => Ok(()),
+        match url {
+            Some(url) => self.check_remote_api(port, url)?,
+            None => self.check_local_server(port)?,
         }
+
+        require(self.replicas == 1, "replicas", "a program: the server of an endpoint runs once")?;
+        require(
+            self.class.permits_duplicates(),
+            "class",
+            "a program: Covey does not end the server of an endpoint",
+        )
+    }
+
+    fn check_remote_api(&self, port: u16, url: &str) -> Result<(), SpecError> {
+        require(
+            port == 0 && is_keyless_http_url(url),
+            "runtime.url",
+            "an address like https://api.example.com/v1, without a key, and no runtime.port",
+        )?;
+        require(
+            self.ports.is_empty(),
+            "ports",
+            "a server on the computer: an API at a URL has no address in the cluster",
+        )?;
+        require(
+            self.secrets.len() <= 1,
+            "secrets",
+            "a single name for an API at a URL: that of its key",
+        )
+    }
+
+    fn check_local_server(&self, port: u16) -> Result<(), SpecError> {
+        require(
+            port != 0 && !Port::RESERVED_FOR_NODES.contains(&port),
+            "runtime.port",
+            "the port of a server, outside of 4700 to 4799, the ports of Covey itself",
+        )?;
+
+        let has_one_http_port = match self.ports.as_slice() {
+            [only] => only.protocol.is_http() && only.number.is_none(),
+            _ => false,
+        };
+        require(
+            has_one_http_port,
+            "ports",
+            "one port that speaks HTTP; runtime.port is its number",
+        )?;
+
+        require(
+            self.placement.strategy == PlacementStrategy::Pinned,
+            "the runtime endpoint",
+            "the strategy pinned: its server runs on one computer",
+        )
     }
 }
 
 /// Returns `true` for an HTTP URL without credentials, query or fragment. Every member can read the
 /// URL, so the URL must not contain an API key.
 fn is_keyless_http_url(url: &str) -> bool {
-    let rest = ["https://", "http://"].iter().find_map(|scheme| url.strip_prefix(scheme));
-    let is_allowed_char = |c: char| c.is_ascii_graphic() && !matches!(c, '@' | '?' | '#');
-    rest.is_some_and(|rest| {
-        !rest.starts_with('/') && !rest.is_empty() && rest.chars().all(is_allowed_char)
-    })
+    let Some(rest) = url.strip_prefix("https://").or_else(|| url.strip_prefix("http://")) else {
+        return false;
+    };
+
+    let has_host = !rest.is_empty() && !rest.starts_with('/');
+    has_host && rest.chars().all(|c| c.is_ascii_graphic() && !matches!(c, '@' | '?' | '#'))
 }
 
 #[cfg(test)]

@@ -2,6 +2,7 @@
 //!
 //! A **pin** is the digest and the id of the image that a tag stood for. The digest finds the image
 //! in its registry, for any architecture. The id finds it in an engine that has built or loaded it.
+//! A **skipped** image is one that a service has left by a failed update or a rollback.
 
 mod name;
 mod policy;
@@ -52,7 +53,11 @@ impl PinnedImage {
     #[must_use]
     pub fn remote_reference(&self) -> Option<String> {
         let is_local = self.has_tag() && self.digest.is_none() && self.id.is_some();
-        (!is_local).then(|| reference(&self.name, self.digest.as_deref()))
+        if is_local {
+            return None;
+        }
+
+        Some(reference(&self.name, self.digest.as_deref()))
     }
 }
 
@@ -99,40 +104,53 @@ impl Runtime {
     #[must_use]
     pub fn images(&self) -> ServiceImages {
         let Self::Project(project) = self else { return ServiceImages::new() };
-        let services = project.services.iter();
-        services.map(|(name, service)| (name.clone(), service.pinned_image())).collect()
+        project
+            .services
+            .iter()
+            .map(|(name, service)| (name.clone(), service.pinned_image()))
+            .collect()
     }
 
     /// Returns `true` if a service has followed its tag since `old`, other than by a rollback.
     #[must_use]
     pub fn has_newer_image(&self, old: &Self) -> bool {
         let Self::Project(project) = self else { return false };
-        old.images().iter().any(|(name, old)| {
-            project.services.get(name).is_some_and(|service| {
-                service.image == old.name
-                    && service.pinned_image().hash() != old.hash()
-                    && service.skipped_image.as_deref() != old.hash()
-            })
-        })
+
+        for (name, old_image) in old.images() {
+            let Some(service) = project.services.get(&name) else { continue };
+
+            let has_new_pin = service.pinned_image().hash() != old_image.hash();
+            let is_rollback = service.skipped_image.as_deref() == old_image.hash();
+            if service.image == old_image.name && has_new_pin && !is_rollback {
+                return true;
+            }
+        }
+
+        false
     }
 
     /// Returns `true` if `secret` is the login for the registry of an image.
     #[must_use]
     pub fn pulls_with(&self, secret: &SecretName) -> bool {
-        let login = |image: PinnedImage| login_secret(ImageName::parse(&image.name).registry);
-        self.images().into_values().filter_map(login).any(|login| login == *secret)
+        self.images().values().any(|image| {
+            let registry = ImageName::parse(&image.name).registry;
+            login_secret(registry).as_ref() == Some(secret)
+        })
     }
 
-    /// Adds the missing pins from `images`. A service that is not among them gets the pin of another
-    /// service with the same image.
+    /// Adds the missing pins from `images`. A service that is not among them gets the pin of
+    /// another service with the same image.
     pub fn fill_pins(&mut self, images: &ServiceImages) {
         let Self::Project(project) = self else { return };
+
         for (name, service) in &mut project.services {
-            let mut candidates = images.get(name).into_iter().chain(images.values());
-            if let Some(image) = candidates.find(|image| image.name == service.image)
-                && service.image_id.is_none()
-                && (service.digest.is_none() || service.digest == image.digest)
-            {
+            let own_image = images.get(name).filter(|image| image.name == service.image);
+            let image =
+                own_image.or_else(|| images.values().find(|image| image.name == service.image));
+            let Some(image) = image else { continue };
+
+            let digest_fits = service.digest.is_none() || service.digest == image.digest;
+            if service.image_id.is_none() && digest_fits {
                 service.pin(image);
             }
         }
@@ -141,55 +159,67 @@ impl Runtime {
     /// Replaces the pins of the services in `images`, unless a service has another image by now.
     pub fn set_pins(&mut self, images: &ServiceImages) {
         let Self::Project(project) = self else { return };
+
         for (name, service) in &mut project.services {
-            if let Some(image) = images.get(name).filter(|image| image.name == service.image) {
+            if let Some(image) = images.get(name)
+                && image.name == service.image
+            {
                 service.pin(image);
             }
         }
     }
 
-    /// Takes over what an edit of `old` leaves open: pins, skipped images and the update policy.
+    /// Completes an edited runtime with the pins, skipped images and update policy of `old`.
     pub fn inherit_images(&mut self, old: &Self) {
         if let (Self::Project(project), Self::Project(old)) = (&mut *self, old) {
-            project.updates = project.updates.take().or_else(|| old.updates.clone());
+            if project.updates.is_none() {
+                project.updates.clone_from(&old.updates);
+            }
+
             for (name, service) in &mut project.services {
-                let Some(old) = old.services.get(name) else { continue };
-                service.clear_stale_pin(&old.pinned_image());
-                service.skipped_image.clone_from(&old.skipped_image);
+                let Some(old_service) = old.services.get(name) else { continue };
+                service.clear_stale_pin(&old_service.pinned_image());
+                service.skipped_image.clone_from(&old_service.skipped_image);
             }
         }
+
         self.fill_pins(&old.images());
     }
 
-    /// Takes over the values of `other` that change no container: first pins, skipped images and the
-    /// update policy.
+    /// Copies the values of `other` that change no container: pins that are still missing here,
+    /// skipped images and the update policy.
     pub fn align_images(&mut self, other: &Self) {
         if let (Self::Project(project), Self::Project(other)) = (&mut *self, other) {
             project.updates.clone_from(&other.updates);
             for (name, service) in &mut project.services {
-                let other = other.services.get(name);
-                service.skipped_image = other.and_then(|other| other.skipped_image.clone());
+                service.skipped_image =
+                    other.services.get(name).and_then(|service| service.skipped_image.clone());
             }
         }
+
         self.fill_pins(&other.images());
     }
 
-    /// Marks each image of the `latest` version as skipped if its service returns to the image of an
-    /// `earlier` version, as after a failed update or a rollback.
+    /// Marks each image of the `latest` version as skipped if its service returns to the image of
+    /// an `earlier` version, as after a failed update or a rollback.
     pub fn skip_abandoned_images(&mut self, latest: &ServiceImages, earlier: &[ServiceImages]) {
         let Self::Project(project) = self else { return };
+
         for (name, service) in &mut project.services {
             let image = service.pinned_image();
             let Some(hash) = image.hash() else { continue };
+
             if service.skipped_image.as_deref() == Some(hash) {
-                // A person has installed it all the same.
+                // A person has installed the image although it was skipped.
                 service.skipped_image = None;
                 continue;
             }
 
-            let left = latest.get(name).and_then(PinnedImage::hash).filter(|left| *left != hash);
-            if left.is_some() && earlier.iter().any(|images| images.get(name) == Some(&image)) {
-                service.skipped_image = left.map(str::to_owned);
+            if let Some(latest_hash) = latest.get(name).and_then(PinnedImage::hash)
+                && latest_hash != hash
+                && earlier.iter().any(|images| images.get(name) == Some(&image))
+            {
+                service.skipped_image = Some(latest_hash.to_owned());
             }
         }
     }

@@ -1,5 +1,8 @@
 //! Lineage of data: versions, snapshots, and the nodes that hold a data folder in turn.
 //!
+//! The *lineage* of a snapshot is its ancestry. It tells whether one copy of an agent's data is
+//! newer than another, or whether the two are in conflict, without relying on clocks.
+//!
 //! Versions are version vectors (Parker et al., *Detection of Mutual Inconsistency in Distributed
 //! Systems*, 1983), so ancestry outlives the snapshots between two versions.
 
@@ -16,8 +19,8 @@ use crate::{
     time::Wall,
 };
 
-/// Random identifier of an agent's data, drawn when the agent is created. Agents of the same name in
-/// two clusters, or before and after a removal, have different ones.
+/// Random identifier of an agent's data, drawn when the agent is created. Agents of the same name
+/// in two clusters, or before and after a removal, have different identifiers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct DataSetId(pub u64);
 
@@ -47,9 +50,9 @@ impl Change {
     pub fn id(self) -> SnapshotId {
         // Finalizer of SplitMix64.
         let mut bits = self.writer.wrapping_add(self.count.wrapping_mul(0x9e37_79b9_7f4a_7c15));
-        bits = (bits ^ bits >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        bits = (bits ^ bits >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-        SnapshotId((bits ^ bits >> 31).to_be_bytes())
+        bits = (bits ^ (bits >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        bits = (bits ^ (bits >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
+        SnapshotId((bits ^ (bits >> 31)).to_be_bytes())
     }
 }
 
@@ -57,6 +60,7 @@ impl Change {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Version {
     pub set: DataSetId,
+    /// Count of the latest change, by writer.
     counts: BTreeMap<u64, u64>,
     /// Highest count among the writers that were dropped to bound the size.
     #[serde(default)]
@@ -96,8 +100,12 @@ impl Version {
     /// for each snapshot.
     #[must_use]
     pub fn work_beyond(&self, other: &Self) -> u64 {
-        let common = self.counts.iter().map(|(writer, count)| other.count(*writer).min(*count));
-        self.position() - common.max().unwrap_or(0)
+        let fork_position = self
+            .changes()
+            .map(|change| change.count.min(other.count(change.writer)))
+            .max()
+            .unwrap_or(0);
+        self.position() - fork_position
     }
 
     /// Returns the count of the last change; zero for the empty version.
@@ -137,15 +145,18 @@ impl Version {
         Self { set: self.set, counts: counts.collect(), horizon: self.horizon.min(position) }
     }
 
-    /// Drops all but the latest [`Self::MAX_WRITERS`] writers, and those that are still needed.
+    /// Bounds the size of the version. Only the latest [`Self::MAX_WRITERS`] writers stay, and
+    /// older writers for which `is_needed` returns `true`.
     pub(super) fn trim(&mut self, is_needed: impl Fn(u64) -> bool) {
-        let mut changes: Vec<Change> = self.changes().collect();
-        changes.sort_by_key(|change| change.count);
-        changes.truncate(changes.len().saturating_sub(Self::MAX_WRITERS));
+        let mut oldest_first: Vec<Change> = self.changes().collect();
+        oldest_first.sort_by_key(|change| change.count);
+        let surplus = oldest_first.len().saturating_sub(Self::MAX_WRITERS);
 
-        for change in changes.into_iter().filter(|change| !is_needed(change.writer)) {
-            self.counts.remove(&change.writer);
-            self.horizon = self.horizon.max(change.count);
+        for change in oldest_first.into_iter().take(surplus) {
+            if !is_needed(change.writer) {
+                self.counts.remove(&change.writer);
+                self.horizon = self.horizon.max(change.count);
+            }
         }
     }
 
@@ -226,6 +237,7 @@ pub struct DataSnapshot {
     /// Operating system on which the agent last changed these files; `None` if it never has.
     #[serde(default)]
     pub os: Option<String>,
+    /// Facts that decide whether this snapshot wins a conflict.
     #[serde(default)]
     pub precedence: SideRecord,
     /// Label of the last snapshot before an update; added when the new version starts.
@@ -245,6 +257,7 @@ pub struct DataSnapshot {
 pub struct Amendment {
     /// Term of the holder that saw the change.
     pub term: u64,
+    /// Number of amendments of the version so far.
     pub count: u64,
 }
 
@@ -265,8 +278,10 @@ impl DataSnapshot {
     /// Returns the identifier.
     #[must_use]
     pub fn id(&self) -> SnapshotId {
+        // The amendments of a version share their change, but need different identifiers.
         let Amendment { term, count } = self.amendment;
-        Change { writer: self.change.writer ^ term.rotate_left(40) ^ count, ..self.change }.id()
+        let writer = self.change.writer ^ term.rotate_left(40) ^ count;
+        Change { writer, ..self.change }.id()
     }
 
     /// Returns `true` if this snapshot is `other`, amends it, or descends from it.
@@ -278,9 +293,12 @@ impl DataSnapshot {
 
     /// Returns the trees that a node needs to store the snapshot.
     pub fn trees(&self) -> impl Iterator<Item = ContentId> + use<> {
-        let before = self.trial.and_then(|trial| trial.before);
-        let unedited = self.precedence.edits.map(|edits| edits.before);
-        before.into_iter().chain(unedited).chain([self.files]).map(|files| files.content)
+        let before_trial = self.trial.and_then(|trial| trial.before);
+        let before_edits = self.precedence.edits.map(|edits| edits.before);
+        [before_trial, before_edits, Some(self.files)]
+            .into_iter()
+            .flatten()
+            .map(|files| files.content)
     }
 }
 
@@ -290,8 +308,7 @@ impl DataSnapshot {
 pub struct Holder {
     pub set: DataSetId,
     pub node: NodeId,
-    /// Term of the holder; a successor takes a higher term than every holder that it
-    /// knows.
+    /// Term of the holder; a successor takes a higher term than every holder that it knows.
     pub term: u64,
     /// Orders the records within a term; each start of the program raises the round.
     pub round: u64,
@@ -313,6 +330,16 @@ pub enum HolderState {
     Lost(Version),
 }
 
+/// Sort key of a [`Holder`]. The fields are compared in this order.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct HolderRank<'a> {
+    term: u64,
+    node: NodeId,
+    round: u64,
+    state: u8,
+    version_vector: Option<&'a BTreeMap<u64, u64>>,
+}
+
 impl Holder {
     /// Returns `true` if this record is about the same data set as `other`, and is later.
     #[must_use]
@@ -320,15 +347,15 @@ impl Holder {
         self.set == other.set && self.rank() > other.rank()
     }
 
-    /// Returns the sort key of the record: term, node, round, order of the state, and version
-    /// vector.
-    fn rank(&self) -> (u64, NodeId, u64, u8, Option<&BTreeMap<u64, u64>>) {
+    fn rank(&self) -> HolderRank<'_> {
         let (state, version) = match &self.state {
             HolderState::Open => (0, None),
             HolderState::Closed(version) => (1, Some(version)),
             HolderState::Released(version) => (2, Some(version)),
             HolderState::Lost(version) => (3, Some(version)),
         };
-        (self.term, self.node, self.round, state, version.map(|version| &version.counts))
+        let version_vector = version.map(|version| &version.counts);
+
+        HolderRank { term: self.term, node: self.node, round: self.round, state, version_vector }
     }
 }

@@ -1,4 +1,7 @@
 //! Log lines of agents.
+//!
+//! The log of an agent is spread over the nodes that have run it or store a copy. [`LogPosition`]
+//! orders the lines of all these nodes, and [`LogFilter::newest`] merges them.
 
 use std::collections::BTreeMap;
 
@@ -72,17 +75,24 @@ impl LogFilter {
     #[must_use]
     pub fn newest(&self, lines: impl IntoIterator<Item = LogLine>, limit: usize) -> Vec<LogLine> {
         let search = self.search.as_ref().map(|text| text.to_lowercase());
-        let is_selected = |line: &LogLine| {
-            self.before.is_none_or(|before| line.position() < before)
-                && search.as_ref().is_none_or(|text| line.text.to_lowercase().contains(text))
-        };
+
         let mut lines_by_position = BTreeMap::<LogPosition, LogLine>::new();
-        for line in lines.into_iter().filter(is_selected) {
+        for line in lines {
             let position = line.position();
+            if self.before.is_some_and(|before| position >= before) {
+                continue;
+            }
+            if let Some(text) = &search
+                && !line.text.to_lowercase().contains(text)
+            {
+                continue;
+            }
+
             if lines_by_position.get(&position).is_none_or(|existing| existing.times < line.times) {
                 lines_by_position.insert(position, line);
             }
         }
+
         let surplus = lines_by_position.len().saturating_sub(limit);
         lines_by_position.into_values().skip(surplus).collect()
     }

@@ -1,9 +1,12 @@
 //! Options of an agent that is an MCP server.
+//!
+//! A server of the Model Context Protocol offers tools to language models. The options name the
+//! tools that need a person's approval, and the way to authenticate to a remote server.
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use crate::agent::{AgentSpec, Runtime, SpecError};
+use crate::agent::{AgentSpec, Runtime, SpecError, spec::require};
 
 /// Options of an MCP server. An endpoint at a URL with these options is a remote MCP server.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, TS)]
@@ -21,8 +24,13 @@ impl McpOptions {
     #[must_use]
     pub fn needs_approval(&self, tool: &str) -> bool {
         let tool = tool.trim().to_lowercase();
-        self.approve.iter().map(|pattern| pattern.to_lowercase()).any(|pattern| {
-            pattern.strip_suffix('*').map_or(pattern == tool, |prefix| tool.starts_with(prefix))
+
+        self.approve.iter().any(|pattern| {
+            let pattern = pattern.to_lowercase();
+            match pattern.strip_suffix('*') {
+                Some(prefix) => tool.starts_with(prefix),
+                None => tool == pattern,
+            }
         })
     }
 }
@@ -43,34 +51,40 @@ impl AgentSpec {
 
     pub(super) fn check_mcp(&self) -> Result<(), SpecError> {
         let Some(McpOptions { approve, header }) = &self.mcp else { return Ok(()) };
-        let is_pattern = |pattern: &String| {
-            let name = pattern.strip_suffix('*').unwrap_or(pattern);
-            !pattern.is_empty() && !name.contains('*') && pattern.trim() == pattern
-        };
-        let is_header_name = |name: &String| {
-            !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c))
-        };
-        // Each rule is (condition that must hold, field, requirement for the error message).
-        let rules = [
-            (self.serves_mcp(), "mcp", "an MCP server"),
-            (
-                !self.name.as_str().contains('/'),
-                "mcp",
-                "an agent without a namespace in its name, which begins the names of tools",
-            ),
-            (approve.iter().all(is_pattern), "mcp.approve", "names of tools, which may end in `*`"),
-            (
-                header.is_none() || self.is_remote_mcp() && !self.secrets.is_empty(),
+
+        require(self.serves_mcp(), "mcp", "an MCP server")?;
+        require(
+            !self.name.as_str().contains('/'),
+            "mcp",
+            "an agent without a namespace in its name, which begins the names of tools",
+        )?;
+        require(
+            approve.iter().all(|pattern| is_tool_pattern(pattern)),
+            "mcp.approve",
+            "names of tools, which may end in `*`",
+        )?;
+
+        if let Some(header) = header {
+            require(
+                self.is_remote_mcp() && !self.secrets.is_empty(),
                 "mcp.header",
                 "a server at runtime.url, and a secret with the value of the header",
-            ),
-            (header.as_ref().is_none_or(is_header_name), "mcp.header", "a name such as X-API-Key"),
-        ];
-        match rules.into_iter().find(|(is_met, ..)| !is_met) {
-            Some((_, field, needs)) => Err(SpecError::Needs { field, needs }),
-            None => Ok(()),
+            )?;
+            require(is_header_name(header), "mcp.header", "a name such as X-API-Key")?;
         }
+
+        Ok(())
     }
+}
+
+/// Returns `true` for a name without surrounding spaces that has a `*` at most at its end.
+fn is_tool_pattern(pattern: &str) -> bool {
+    let name = pattern.strip_suffix('*').unwrap_or(pattern);
+    !pattern.is_empty() && !name.contains('*') && pattern.trim() == pattern
+}
+
+fn is_header_name(name: &str) -> bool {
+    !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || "-_".contains(c))
 }
 
 #[cfg(test)]

@@ -1,4 +1,8 @@
 //! Placement of agents: constraints and strategies.
+//!
+//! The constraints narrow down the nodes that may run an agent, and the strategy picks one of them.
+//! Where the nodes cannot each compute the same answer, the *steward* decides: the live member that
+//! rendezvous hashing selects for the agent's namespace.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,7 @@
 //! Ports of an agent's program, and their health checks.
+//!
+//! A program listens only on its own computer. The gateway of each node forwards connections to it,
+//! so that clients keep their address when the agent moves.
 
 use std::ops::RangeInclusive;
 
@@ -73,7 +76,10 @@ impl Port {
     /// for a number that is reserved for the nodes.
     #[must_use]
     pub fn tcp_number(&self) -> Option<u16> {
-        self.number.filter(|_| self.protocol == PortProtocol::Tcp && !self.belongs_to_nodes())
+        if self.protocol != PortProtocol::Tcp || self.belongs_to_nodes() {
+            return None;
+        }
+        self.number
     }
 
     /// Returns the published number, unless it is reserved for the nodes.
@@ -101,8 +107,8 @@ impl Port {
 
     /// Returns `true` if the name is valid.
     pub(super) fn has_valid_name(&self) -> bool {
-        let allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-';
-        (1..=Self::MAX_NAME_LEN).contains(&self.name.len()) && self.name.chars().all(allowed)
+        (1..=Self::MAX_NAME_LEN).contains(&self.name.len())
+            && self.name.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '-')
     }
 }
 

@@ -1,10 +1,18 @@
 //! Choice of the side with which an agent continues after its data has diverged.
+//!
+//! Data diverges if the *holder*, the node that had the folder, keeps working although its
+//! *standby* has taken over as its *successor*. Each branch of the history is then a *side*. The
+//! choice depends only on the two snapshots, so that all members choose the same side. The other
+//! side is kept as a conflict until a person decides.
 
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use crate::agent::{Change, DataSnapshot, OutsideEdits, SnapshotCause};
+use crate::{
+    agent::{Change, DataSnapshot, OutsideEdits, SnapshotCause},
+    ids::NodeId,
+};
 
 /// Certainty of a holder that no successor has worked while its node was off.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,9 +55,27 @@ pub struct SideRecord {
     /// Set if the changes were made in original folders, after the agent had continued without them.
     #[serde(default)]
     pub edits: Option<OutsideEdits>,
-    /// Those of `overruled` that a person has set aside by a rollback. They change no rank.
+    /// Entries of `overruled` that a person has set aside by a rollback. They change no rank.
     #[serde(default)]
     pub undone: Vec<Change>,
+}
+
+/// Rank of one side against another. The fields are compared in this order, and `true` wins.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct SideRank {
+    is_without_edits: bool,
+    has_own_changes: bool,
+    has_overruled_other: bool,
+    is_only_side_with_work: bool,
+    is_established: bool,
+    has_far_more_work: bool,
+    is_not_provisional: bool,
+    has_served: bool,
+    term: u64,
+    // The remaining fields only break ties.
+    node: NodeId,
+    work: u64,
+    writer: u64,
 }
 
 impl SideRecord {
@@ -65,9 +91,12 @@ impl SideRecord {
     ) -> Self {
         let Self { established, mut overruled, worked, mut undone, .. } =
             parent.map(|parent| parent.precedence.clone()).unwrap_or_default();
+
+        // Move the present conflicts to the end of the list, so that they are dropped last.
         overruled.retain(|change| !conflicts.contains(change));
         overruled.extend(conflicts);
-        overruled.drain(..overruled.len().saturating_sub(Self::OVERRULED_CAPACITY));
+        let surplus = overruled.len().saturating_sub(Self::OVERRULED_CAPACITY);
+        overruled.drain(..surplus);
         undone.retain(|change| overruled.contains(change));
 
         let worked = work.or(worked);
@@ -104,26 +133,37 @@ impl DataSnapshot {
         self.precedence.worked.is_some_and(|change| !other.version.may_contain(change))
     }
 
-    fn rank_against(&self, other: &Self) -> impl Ord + use<> {
+    fn rank_against(&self, other: &Self) -> SideRank {
         let is_since_fork = |change| !other.version.may_contain(change);
-        // The side that a restored disk has lost may have the same term.
-        let is_succeeded = |term| other.term >= term;
         let work = self.version.work_beyond(&other.version);
         let other_work = other.version.work_beyond(&self.version);
-        let SideRecord { is_provisional, established, .. } = self.precedence;
-        // A takeover may lose these, so they do not displace a successor.
-        let is_last_seconds = self.cause == SnapshotCause::Crashed && work == 1;
+        let lead = work.saturating_sub(other_work);
 
-        let properties = [
-            self.precedence.edits.is_none(),
-            is_since_fork(self.change),
-            self.overrules(other),
-            self.has_worked_beyond(other) && !is_last_seconds && !other.has_worked_beyond(self),
-            established.is_some_and(|(change, term)| is_since_fork(change) && is_succeeded(term)),
-            work.saturating_sub(other_work) >= other_work.max(Confirmation::TIMEOUT.as_secs()),
-            !(is_provisional && is_succeeded(self.term)),
-            self.served.is_some_and(is_since_fork),
-        ];
-        (properties, self.term, self.node, work, self.change.writer)
+        // A takeover may lose the last seconds before a crash, so they do not displace a successor.
+        let is_last_seconds = self.cause == SnapshotCause::Crashed && work == 1;
+        let has_worked = self.has_worked_beyond(other) && !is_last_seconds;
+
+        // Both marks count only against a successor. That includes a side with the same term,
+        // because a node whose disk was restored from an old image uses its term again.
+        let is_provisional = self.precedence.is_provisional && other.term >= self.term;
+        let is_established = self
+            .precedence
+            .established
+            .is_some_and(|(change, term)| is_since_fork(change) && other.term >= term);
+
+        SideRank {
+            is_without_edits: self.precedence.edits.is_none(),
+            has_own_changes: is_since_fork(self.change),
+            has_overruled_other: self.overrules(other),
+            is_only_side_with_work: has_worked && !other.has_worked_beyond(self),
+            is_established,
+            has_far_more_work: lead >= other_work.max(Confirmation::TIMEOUT.as_secs()),
+            is_not_provisional: !is_provisional,
+            has_served: self.served.is_some_and(is_since_fork),
+            term: self.term,
+            node: self.node,
+            work,
+            writer: self.change.writer,
+        }
     }
 }

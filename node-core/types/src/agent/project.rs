@@ -1,7 +1,8 @@
 //! Projects: containers that run on one computer, in a network of their own, as one agent.
 //!
-//! The model is that of the Compose specification. A single container is a project of one service:
-//! see [`Project::standalone`].
+//! The model follows the Compose specification, and users know a project as a *stack*. A single
+//! container is a project of one service: see [`Project::standalone`]. The *engine* is Docker or
+//! Podman, whichever runs the containers.
 
 mod binding;
 mod check;
@@ -118,25 +119,38 @@ impl Project {
     #[must_use]
     pub fn into_spec(self, name: Name, ports: Vec<Port>) -> AgentSpec {
         let secrets = self.secrets().into_iter().cloned().collect();
-        let data = (!self.data_roots().is_empty()).then(DataFolder::default);
-        let stage_time = |stage: &Vec<&str>| {
-            let services = stage.iter().filter_map(|name| self.services.get(*name));
-            let longest = services.map(ProjectService::stop_grace).max().unwrap_or_default();
-            longest.saturating_add(Self::STOP_MARGIN)
-        };
-        let stop_time =
-            self.stages().iter().map(stage_time).fold(Duration::ZERO, Duration::saturating_add);
+        let data = if self.data_roots().is_empty() { None } else { Some(DataFolder::default()) };
         let limits = AgentLimits {
             memory_mib: AgentLimits::MAX_MEMORY_MIB,
             start_ms: Self::START_TIMEOUT_MS,
-            stop_ms: Some(stop_time.saturating_millis()),
+            stop_ms: Some(self.total_stop_time().saturating_millis()),
             ..AgentLimits::default()
         };
-        let ends = self.services.values().all(|s| s.restart != RestartPolicy::Permanent);
+
+        let runs_forever =
+            self.services.values().any(|service| service.restart == RestartPolicy::Permanent);
         let mut spec = AgentSpec::new(name, Runtime::Project(self));
         spec.restart.policy =
-            if ends { RestartPolicy::Transient } else { RestartPolicy::Permanent };
+            if runs_forever { RestartPolicy::Permanent } else { RestartPolicy::Transient };
+
         AgentSpec { limits, ports, secrets, data, ..spec }
+    }
+
+    /// Returns the longest time that a stop may take. The stages stop one after another, and each
+    /// takes as long as its slowest service.
+    fn total_stop_time(&self) -> Duration {
+        let mut total = Duration::ZERO;
+        for stage in self.stages() {
+            let slowest = stage
+                .iter()
+                .filter_map(|name| self.services.get(*name))
+                .map(ProjectService::stop_grace)
+                .max()
+                .unwrap_or_default();
+            total = total.saturating_add(slowest).saturating_add(Self::STOP_MARGIN);
+        }
+
+        total
     }
 
     /// Returns the secrets of all services.
@@ -148,8 +162,11 @@ impl Project {
     /// Returns the names of the volumes in the data folder.
     #[must_use]
     pub fn data_volumes(&self) -> BTreeSet<&str> {
-        let sources = self.services.values().flat_map(ProjectService::volume_sources);
-        sources.filter(|name| self.is_data_volume(name)).collect()
+        self.services
+            .values()
+            .flat_map(ProjectService::volume_sources)
+            .filter(|source| self.is_data_volume(source))
+            .collect()
     }
 
     /// Returns `true` for a named volume of the class data.
@@ -160,9 +177,11 @@ impl Project {
 
     /// Returns the folders, files and devices of the node that the services use, except data.
     pub fn node_paths(&self) -> impl Iterator<Item = &str> {
-        let paths = self.services.values().flat_map(ProjectService::node_paths);
-        // Newer systems have no `/etc/timezone`, which many files mount and no program needs.
-        paths.filter(|path| self.mount_class(path) != MountClass::Data && *path != "/etc/timezone")
+        // Newer systems have no `/etc/timezone`, which many compose files mount without need.
+        self.services
+            .values()
+            .flat_map(ProjectService::node_paths)
+            .filter(|path| self.mount_class(path) != MountClass::Data && *path != "/etc/timezone")
     }
 
     /// Returns the service to which the agent's port `name` leads, and the port in that service.
@@ -180,13 +199,17 @@ impl Project {
     pub fn stages(&self) -> Vec<Vec<&str>> {
         let mut placed = BTreeSet::<&str>::new();
         let mut stages = Vec::new();
+
         loop {
-            let is_next = |(name, service): &(&String, &ProjectService)| {
-                !placed.contains(name.as_str())
+            let mut stage = Vec::new();
+            for (name, service) in &self.services {
+                if !placed.contains(name.as_str())
                     && service.prerequisites().all(|(other, _)| placed.contains(other))
-            };
-            let next = self.services.iter().filter(is_next);
-            let stage: Vec<&str> = next.map(|(name, _)| name.as_str()).collect();
+                {
+                    stage.push(name.as_str());
+                }
+            }
+
             if stage.is_empty() {
                 return stages;
             }
@@ -207,6 +230,7 @@ impl Project {
         let has_names =
             self.compose_name.is_some() || !self.networks.is_empty() || !self.mounts.is_empty();
         let limit = if has_names { Isolation::SharedPaths } else { Isolation::Full };
+
         self.services.values().map(ProjectService::isolation).fold(limit, Ord::min)
     }
 }

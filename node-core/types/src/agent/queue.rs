@@ -15,8 +15,11 @@ pub struct MessageRank(Reverse<TaskPriority>, u64);
 /// queued can go to the next instance.
 #[derive(Debug)]
 pub struct MessageQueue<T> {
+    /// Maximum of `in_progress`.
     concurrency: u32,
+    /// Number of messages that the agent has begun, and not answered yet.
     in_progress: u32,
+    /// Number of messages pushed so far; orders the messages of equal priority.
     push_count: u64,
     waiting: BTreeMap<MessageRank, QueuedMessage<T>>,
 }
@@ -59,6 +62,7 @@ impl<T> MessageQueue<T> {
             }
             self.in_progress += 1;
         }
+
         Some(next.remove().message)
     }
 

@@ -1,4 +1,8 @@
 //! Replacement of an agent's files by a person: a restore, or a put.
+//!
+//! A restore takes the new files from an earlier snapshot, and a put takes them from the user. One
+//! node executes the replacement in two steps: it fetches the files while the agent still runs, and
+//! records them as a new snapshot once the agent has stopped.
 
 use serde::{Deserialize, Serialize};
 
@@ -22,8 +26,8 @@ pub struct Replacement {
     pub cause: SnapshotCause,
     /// Side of a conflict that the replacement decides: the new snapshot descends from it too.
     pub resolves: Option<Version>,
-    /// Position to which a rollback returns: see [`DataStart::fork`]. The order then comes with an
-    /// update, whose trial waits for it.
+    /// Position to which a rollback returns: see [`DataStart::fork`]. The replacement then comes
+    /// with an update, whose new instance waits for the files.
     #[serde(default)]
     pub fork: Option<u64>,
 }
@@ -41,8 +45,9 @@ impl ReplacementStage {
     /// Returns [`Replacement::id`].
     #[must_use]
     pub fn id(self) -> u64 {
-        let (Self::Prepared { id, .. } | Self::Applied { id }) = self;
-        id
+        match self {
+            Self::Prepared { id, .. } | Self::Applied { id } => id,
+        }
     }
 
     /// Returns the tree that the node keeps for the replacement; `None` once that is applied.

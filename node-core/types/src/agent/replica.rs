@@ -14,6 +14,9 @@ pub fn base_of(name: &Name) -> Option<Name> {
 #[must_use]
 pub fn number_of(name: &Name) -> Option<u32> {
     let (_, digits) = name.as_str().rsplit_once('.')?;
-    let canonical = digits.bytes().all(|digit| digit.is_ascii_digit()) && !digits.starts_with('0');
-    canonical.then(|| digits.parse().ok()).flatten()
+
+    // `parse` also accepts `+1` and `01`, but each replica has only one name.
+    let is_canonical =
+        digits.bytes().all(|digit| digit.is_ascii_digit()) && !digits.starts_with('0');
+    if is_canonical { digits.parse().ok() } else { None }
 }

@@ -1,4 +1,7 @@
 //! Requirements of agents: things that a computer must have, and that do not travel with the agent.
+//!
+//! This module derives the requirements from a specification. Each node checks them, and publishes
+//! its [`UnmetRequirements`], so that the agent is not placed where it cannot start.
 
 use std::collections::BTreeMap;
 
@@ -6,8 +9,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     agent::{
-        AgentSpec, Program, ProjectService, Runtime, RuntimeKind, UnprotectedPlace,
-        image::PinnedImage, relative_program,
+        AgentSpec, Program, Project, Runtime, RuntimeKind, UnprotectedPlace, image::PinnedImage,
+        relative_program,
     },
     ids::NodeId,
 };
@@ -53,50 +56,73 @@ impl Requirement {
     /// Returns `true` unless the requirement concerns another node alone.
     #[must_use]
     pub fn applies_to(&self, node: NodeId) -> bool {
-        !matches!(self, Self::Disk { only_on: Some(other), .. } if *other != node)
+        match self {
+            Self::Disk { only_on: Some(only_node), .. } => *only_node == node,
+            _ => true,
+        }
     }
 }
 
 impl AgentSpec {
-    /// Returns the requirements for the disks to which the agent writes, besides that of its node.
+    /// Returns the requirements for the disks to which the agent writes, besides the node's disk.
     #[must_use]
     pub fn space_requirements(&self) -> Vec<Requirement> {
-        let paths = self.local_places().into_iter().filter_map(|place| match place {
-            UnprotectedPlace::Path(path) => Some(Requirement::Space(path)),
-            UnprotectedPlace::Volume(_)
-            | UnprotectedPlace::Excluded(_)
-            | UnprotectedPlace::Link(_) => None,
-        });
-        let is_project = self.runtime.kind() == RuntimeKind::Project;
-        paths.chain(is_project.then_some(Requirement::EngineSpace)).collect()
+        let mut requirements = Vec::new();
+        for place in self.local_places() {
+            match place {
+                UnprotectedPlace::Path(path) => requirements.push(Requirement::Space(path)),
+                UnprotectedPlace::Volume(_)
+                | UnprotectedPlace::Excluded(_)
+                | UnprotectedPlace::Link(_) => {}
+            }
+        }
+
+        if self.runtime.kind() == RuntimeKind::Project {
+            requirements.push(Requirement::EngineSpace);
+        }
+
+        requirements
     }
 
     /// Returns the requirements that the specification shows. Files and libraries that the program
     /// opens by itself are not among them.
     #[must_use]
     pub fn requirements(&self) -> Vec<Requirement> {
-        let path = |path: &str| Requirement::Path(path.to_owned());
         match &self.runtime {
             Runtime::Builtin { .. } | Runtime::Endpoint { .. } => Vec::new(),
-            Runtime::Program(program) => {
-                let search_path = program.env.get("PATH").cloned();
-                let executable = executable(program)
-                    .map(|command| Requirement::Program { command, search_path });
-                let folder = program.folder.clone().map(Requirement::Folder);
-                let cpu_limit = self.limits.cpu_percent.map(|_| Requirement::CpuLimit);
-                folder.into_iter().chain(executable).chain(cpu_limit).collect()
-            }
-            Runtime::Project(project) => {
-                let images = project.services.values().map(ProjectService::pinned_image);
-                let paths =
-                    project.mount_requirements().into_iter().chain(project.node_paths().map(path));
-                paths
-                    .chain(images.map(Requirement::Image))
-                    .chain([Requirement::Engine])
-                    .chain(self.port_requirement())
-                    .collect()
-            }
+            Runtime::Program(program) => self.program_requirements(program),
+            Runtime::Project(project) => self.project_requirements(project),
         }
+    }
+
+    fn program_requirements(&self, program: &Program) -> Vec<Requirement> {
+        let mut requirements = Vec::new();
+        if let Some(folder) = &program.folder {
+            requirements.push(Requirement::Folder(folder.clone()));
+        }
+        if let Some(command) = executable(program) {
+            let search_path = program.env.get("PATH").cloned();
+            requirements.push(Requirement::Program { command, search_path });
+        }
+        if self.limits.cpu_percent.is_some() {
+            requirements.push(Requirement::CpuLimit);
+        }
+
+        requirements
+    }
+
+    fn project_requirements(&self, project: &Project) -> Vec<Requirement> {
+        let mut requirements = project.mount_requirements();
+        for path in project.node_paths() {
+            requirements.push(Requirement::Path(path.to_owned()));
+        }
+        for service in project.services.values() {
+            requirements.push(Requirement::Image(service.pinned_image()));
+        }
+        requirements.push(Requirement::Engine);
+        requirements.extend(self.port_requirement());
+
+        requirements
     }
 }
 
@@ -107,16 +133,24 @@ fn executable(program: &Program) -> Option<String> {
     if command.starts_with('/') {
         return Some(command.clone());
     }
+
     let relative_path = relative_program(command);
-    if let Some((folder, path)) = program.folder.as_ref().zip(relative_path) {
+    if let Some(folder) = &program.folder
+        && let Some(path) = relative_path
+    {
         return Some(format!("{}/{path}", folder.trim_end_matches('/')));
     }
+
     let path = relative_path.unwrap_or(command);
-    match program.files.iter().find(|file| file.path == path) {
-        Some(script) => interpreter(&script.contents),
-        // The specification does not list the files of a stored tree.
-        None => (program.tree.is_none() && relative_path.is_none()).then(|| command.clone()),
+    if let Some(script) = program.files.iter().find(|file| file.path == path) {
+        return interpreter(&script.contents);
     }
+
+    // The specification does not list the files of a stored tree, so the program may be there.
+    if program.tree.is_some() || relative_path.is_some() {
+        return None;
+    }
+    Some(command.clone())
 }
 
 /// Returns the interpreter that the first line of a script names, directly or through `env`.
@@ -127,16 +161,20 @@ fn interpreter(script: &[u8]) -> Option<String> {
     if !program.ends_with("/env") {
         return Some(program.to_owned());
     }
+
     // Other options of `env`, and variables, may change the lookup.
-    let is_name = |word: &&str| !word.starts_with('-') && !word.contains(['=', '/']);
-    words.find(|word| *word != "-S").filter(is_name).map(str::to_owned)
+    let word = words.find(|word| *word != "-S")?;
+    if word.starts_with('-') || word.contains(['=', '/']) {
+        return None;
+    }
+    Some(word.to_owned())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::{
-        agent::{Project, SpecFile},
+        agent::{ProjectService, SpecFile},
         ids::Name,
     };
 

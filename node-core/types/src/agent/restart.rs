@@ -1,4 +1,7 @@
 //! Restart rule of an agent, and the consequence of an exit under that rule.
+//!
+//! An agent that exits restarts after a delay, which doubles with each exit in a sliding window.
+//! After too many exits in that window it is *parked*: it counts as failed, and stays down.
 
 use std::time::Duration;
 
@@ -78,18 +81,22 @@ impl ExitConsequence {
         if !should_restart {
             return Self::Finish;
         }
+
         // The message in progress is held responsible for the exit: invalid input from a single
         // caller must not stop the agent for all others.
         if exit.handling && rule.max_restarts > 0 {
             return Self::Restart(Duration::from_millis(rule.backoff_ms));
         }
-        // Times in the future stem from a clock that was set back since, or from a remote clock.
-        exit_times.retain(|end| now.0.checked_sub(end.0).is_some_and(|age| age < rule.window_ms));
+
+        // Forget exits outside of the window. That includes times in the future, which stem from a
+        // clock that was set back since, or from the clock of another node.
+        exit_times.retain(|time| now.0.checked_sub(time.0).is_some_and(|age| age < rule.window_ms));
         let count = u32::try_from(exit_times.len()).unwrap_or(u32::MAX);
         if count >= rule.max_restarts {
             return Self::Park;
         }
         exit_times.push(now);
+
         let factor = 1_u32.checked_shl(count).unwrap_or(u32::MAX);
         let backoff = Duration::from_millis(rule.backoff_ms).saturating_mul(factor);
         Self::Restart(backoff.min(Self::MAX_BACKOFF))

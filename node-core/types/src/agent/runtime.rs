@@ -1,4 +1,7 @@
-//! Runtimes of agents.
+//! Runtimes of agents: the part of a specification that says what runs.
+//!
+//! An agent is a program, a project of containers, a server that runs already, or a built-in part
+//! of the node.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -103,14 +106,14 @@ impl Runtime {
         }
     }
 
-    /// Returns the protocol of the standard streams; [`Stdio::Log`] for builtin agents and containers.
+    /// Returns the protocol of the standard streams; [`Stdio::Log`] for all but programs.
     #[must_use]
     pub fn stdio(&self) -> Stdio {
         if let Self::Program(program) = self { program.stdio } else { Stdio::Log }
     }
 
-    /// Returns `true` for a server of the Model Context Protocol, on its standard streams or at one of
-    /// its `ports`.
+    /// Returns `true` for a server of the Model Context Protocol, on its standard streams or at one
+    /// of its `ports`.
     #[must_use]
     pub(super) fn serves_mcp(&self, ports: &[Port]) -> bool {
         self.stdio() == Stdio::Mcp || ports.iter().any(|port| port.protocol == PortProtocol::Mcp)
@@ -121,8 +124,10 @@ impl Runtime {
 /// `bin/run`; `None` for an absolute path or a bare name.
 #[must_use]
 pub fn relative_program(command: &str) -> Option<&str> {
-    let relative = command.contains('/') && !is_absolute_path(command);
-    relative.then(|| command.strip_prefix("./").unwrap_or(command))
+    if !command.contains('/') || is_absolute_path(command) {
+        return None;
+    }
+    Some(command.strip_prefix("./").unwrap_or(command))
 }
 
 /// Returns `true` for a path that is absolute on some system: `/srv` or `C:\Users`.

@@ -1,4 +1,7 @@
-//! Services for which a spare may run: a second instance that serves while the first is silent.
+//! Services for which a spare may run.
+//!
+//! A *spare* is a second instance on another node. It answers requests while the node of the first
+//! instance is silent, but not yet declared lost.
 
 use crate::agent::{AgentSpec, Port, PortProtocol, Runtime};
 
@@ -18,13 +21,19 @@ impl AgentSpec {
             Runtime::Project(project) => project.is_disposable(),
             Runtime::Builtin { .. } | Runtime::Endpoint { .. } => false,
         };
-        let is_stateless = |port: &Port| port.protocol == PortProtocol::Http && !port.affinity;
+        let has_stateless_ports = self.ports.iter().all(is_stateless);
+
         is_disposable
             && self.may_overlap()
             && self.replica_count() == 1
             && self.group.is_none()
-            && self.ports.iter().all(is_stateless)
+            && has_stateless_ports
     }
+}
+
+/// Returns `true` if any instance can answer any request to the port.
+fn is_stateless(port: &Port) -> bool {
+    port.protocol == PortProtocol::Http && !port.affinity
 }
 
 #[cfg(test)]

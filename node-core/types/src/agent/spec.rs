@@ -1,15 +1,19 @@
 //! Specification of an agent, and its validation.
+//!
+//! An [`AgentSpec`] describes what to run, where it may run, and within which limits. It is
+//! replicated to all nodes, so [`AgentSpec::check`] covers only the rules that hold on every node.
+//! The rules for projects, endpoints and addresses are in the modules of these names.
 
-use std::{collections::BTreeSet, time::Duration};
+use std::{collections::BTreeSet, ops::RangeInclusive, time::Duration};
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::{
     agent::{
-        Confinement, ContinuityError, DataFolder, Dependency, Handoff, McpOptions, PartitionClass,
-        Placement, PlacementStrategy, Port, PortProtocol, Program, RestartPolicy, RestartRule,
-        Runtime, RuntimeKind, Stdio, SupervisionGroup, relative_program,
+        ContinuityError, DataFolder, Dependency, Handoff, McpOptions, PartitionClass, Placement,
+        PlacementStrategy, Port, PortProtocol, Program, RestartPolicy, RestartRule, Runtime,
+        RuntimeKind, Stdio, SupervisionGroup, relative_program,
     },
     ids::Name,
     metadata::{self, Metadata, MetadataError},
@@ -247,63 +251,70 @@ impl AgentSpec {
         if self.class == PartitionClass::Exclusive && self.handoff.state {
             return Err(SpecError::ExclusiveHandOff);
         }
+
         metadata::check(&self.metadata)?;
-        self.check_program()?;
-        self.runtime.confinement().map_or(Ok(()), Confinement::check)?;
+        self.check_runtime()?;
+        if let Some(confinement) = self.runtime.confinement() {
+            confinement.check()?;
+        }
         self.check_ports()?;
         self.check_secrets()?;
         self.check_data()?;
         self.check_mcp()?;
         self.check_cpu_limit()?;
-        let bounds = [
-            (
-                "limits.memory_mib",
-                u64::from(self.limits.memory_mib),
-                1,
-                u64::from(AgentLimits::MAX_MEMORY_MIB),
-            ),
-            ("limits.handle_ms", self.limits.handle_ms, 1, 86_400_000),
-            ("limits.start_ms", self.limits.start_ms, 1, 3_600_000),
-            ("limits.stop_ms", self.limits.stop_ms.unwrap_or(0), 0, self.max_stop_ms()),
-            ("limits.mailbox", u64::from(self.limits.mailbox), 1, 65_536),
-            ("limits.concurrency", u64::from(self.limits.concurrency), 1, 65_536),
-            ("restart.max_restarts", u64::from(self.restart.max_restarts), 0, 1_000),
-            ("restart.window_ms", self.restart.window_ms, 1_000, 86_400_000),
-            ("restart.backoff_ms", self.restart.backoff_ms, 1, 60_000),
-            ("replicas", u64::from(self.replicas), 1, u64::from(Self::MAX_REPLICAS)),
-            ("handoff.checkpoint_ms", self.handoff.checkpoint_ms, 100, 3_600_000),
-            ("depends_on", self.depends_on.len() as u64, 0, Self::MAX_RELATIONS),
-            ("ports", self.ports.len() as u64, 0, Self::MAX_PORTS),
-            ("secrets", self.secrets.len() as u64, 0, Self::MAX_SECRETS),
-            ("placement.near", self.placement.near.len() as u64, 0, Self::MAX_RELATIONS),
-            ("placement.apart", self.placement.apart.len() as u64, 0, Self::MAX_RELATIONS),
-            (
-                "placement.capabilities",
-                self.placement.capabilities.len() as u64,
-                0,
-                Self::MAX_RELATIONS,
-            ),
-            ("the length of the name", self.longest_instance_name_len(), 1, Name::MAX_LEN as u64),
-        ];
+        self.check_applicable_options()?;
+        self.check_bounds()
+    }
+
+    /// Rejects options that would have no effect on this agent.
+    fn check_applicable_options(&self) -> Result<(), SpecError> {
         if self.limits.concurrency != 1 && self.runtime.kind() == RuntimeKind::Builtin {
             let needs = "a program: builtin agents handle any number of messages at a time";
             return Err(SpecError::Needs { field: "limits.concurrency", needs });
         }
+
         if self.limits.tokens_per_day.is_some() && !self.serves_models() {
             let needs = "a hosted API, or a port with \"protocol\": \"openai\"";
             return Err(SpecError::Needs { field: "limits.tokens_per_day", needs });
         }
+
         let is_spread = self.placement.strategy == PlacementStrategy::Spread && self.replicas > 1;
         if self.placement.spread_by.is_some() && !is_spread {
             let needs = "the strategy spread and more than one replica";
             return Err(SpecError::Needs { field: "placement.spread_by", needs });
         }
-        bounds
-            .into_iter()
-            .find(|(_, value, min, max)| value < min || value > max)
-            .map_or(Ok(()), |(field, value, min, max)| {
-                Err(SpecError::OutOfBounds { field, value, min, max })
-            })
+
+        Ok(())
+    }
+
+    /// Checks the ranges of numbers, and the lengths of lists and of the name.
+    fn check_bounds(&self) -> Result<(), SpecError> {
+        let Self { limits, restart, placement, .. } = self;
+
+        let max_memory_mib = u64::from(AgentLimits::MAX_MEMORY_MIB);
+        check_range("limits.memory_mib", limits.memory_mib.into(), 1..=max_memory_mib)?;
+        check_range("limits.handle_ms", limits.handle_ms, 1..=86_400_000)?;
+        check_range("limits.start_ms", limits.start_ms, 1..=3_600_000)?;
+        check_range("limits.stop_ms", limits.stop_ms.unwrap_or(0), 0..=self.max_stop_ms())?;
+        check_range("limits.mailbox", limits.mailbox.into(), 1..=65_536)?;
+        check_range("limits.concurrency", limits.concurrency.into(), 1..=65_536)?;
+
+        check_range("restart.max_restarts", restart.max_restarts.into(), 0..=1_000)?;
+        check_range("restart.window_ms", restart.window_ms, 1_000..=86_400_000)?;
+        check_range("restart.backoff_ms", restart.backoff_ms, 1..=60_000)?;
+
+        check_range("replicas", self.replicas.into(), 1..=u64::from(Self::MAX_REPLICAS))?;
+        check_range("handoff.checkpoint_ms", self.handoff.checkpoint_ms, 100..=3_600_000)?;
+
+        check_len("depends_on", &self.depends_on, Self::MAX_RELATIONS)?;
+        check_len("ports", &self.ports, Self::MAX_PORTS)?;
+        check_len("secrets", &self.secrets, Self::MAX_SECRETS)?;
+        check_len("placement.near", &placement.near, Self::MAX_RELATIONS)?;
+        check_len("placement.apart", &placement.apart, Self::MAX_RELATIONS)?;
+        check_len("placement.capabilities", &placement.capabilities, Self::MAX_RELATIONS)?;
+
+        let name_len = self.longest_instance_name_len();
+        check_range("the length of the name", name_len, 1..=Name::MAX_LEN as u64)
     }
 
     /// Returns the maximum of `limits.stop_ms`.
@@ -316,16 +327,18 @@ impl AgentSpec {
         }
     }
 
-    fn check_program(&self) -> Result<(), SpecError> {
-        if let Runtime::Project(project) = &self.runtime {
-            return project.check(self);
+    fn check_runtime(&self) -> Result<(), SpecError> {
+        match &self.runtime {
+            Runtime::Program(program) => self.check_program(program),
+            Runtime::Project(project) => project.check(self),
+            Runtime::Endpoint { port, url } => self.check_endpoint(*port, url.as_deref()),
+            Runtime::Builtin { .. } => Ok(()),
         }
-        if let Runtime::Endpoint { port, url } = &self.runtime {
-            return self.check_endpoint(*port, url.as_deref());
-        }
-        let Runtime::Program(Program { command, files, folder, tree, .. }) = &self.runtime else {
-            return Ok(());
-        };
+    }
+
+    fn check_program(&self, program: &Program) -> Result<(), SpecError> {
+        let Program { command, files, folder, tree, .. } = program;
+
         if command.first().is_none_or(String::is_empty) {
             return Err(SpecError::NoCommand);
         }
@@ -333,6 +346,7 @@ impl AgentSpec {
             let needs = "an agent without a namespace in its name, which begins the names of tools";
             return Err(SpecError::Needs { field: "runtime.stdio", needs });
         }
+
         let size = files.iter().map(|file| file.contents.len() + file.path.len()).sum();
         if size > Self::MAX_FILES_SIZE {
             return Err(SpecError::TooBig { size, max: Self::MAX_FILES_SIZE });
@@ -343,6 +357,8 @@ impl AgentSpec {
         if folder.as_ref().is_some_and(|folder| !super::runtime::is_absolute_path(folder)) {
             return Err(SpecError::Needs { field: "runtime.folder", needs: "an absolute path" });
         }
+
+        // The files come from one source only: the specification, the content store, or a folder.
         if tree.is_some() && !files.is_empty() {
             let needs = "an agent without stored files (runtime.tree)";
             return Err(SpecError::Needs { field: "runtime.files", needs });
@@ -351,6 +367,8 @@ impl AgentSpec {
             let needs = "a folder of its own, which an agent with runtime.folder has not";
             return Err(SpecError::Needs { field: "runtime.files", needs });
         }
+
+        // Only files in the specification can be searched for the program at this point.
         if let Some(command) = command.first()
             && folder.is_none()
             && tree.is_none()
@@ -359,6 +377,7 @@ impl AgentSpec {
         {
             return Err(SpecError::ProgramFile { path: command.clone() });
         }
+
         Ok(())
     }
 
@@ -367,90 +386,82 @@ impl AgentSpec {
             let needs = "a program that accepts messages (runtime.stdio is json_rpc)";
             return Err(SpecError::Needs { field: "handoff.state", needs });
         }
+
         if self.ports.is_empty() {
             return Ok(());
         }
         if self.runtime.kind() == RuntimeKind::Builtin {
             return Err(SpecError::Needs { field: "ports", needs: "a program" });
         }
-        let speaks_http = |port: &Port| port.protocol.is_http();
-        if self.name.as_str().contains('/') && self.ports.iter().any(speaks_http) {
+        if self.name.as_str().contains('/') && Port::first_http(&self.ports).is_some() {
             let needs = "an agent without a namespace in its name, which is part of its address";
             return Err(SpecError::Needs { field: "ports", needs });
         }
+
         for (index, port) in self.ports.iter().enumerate() {
-            let is_repeated = self.ports.iter().take(index).any(|other| other.name == port.name);
-            if is_repeated || !port.has_valid_name() {
-                return Err(SpecError::PortName { name: port.name.clone() });
-            }
-            let mut earlier_numbers =
-                self.ports.iter().take(index).filter_map(|other| other.number);
-            if earlier_numbers.any(|number| port.number == Some(number)) {
-                let needs = "a different number for each port";
-                return Err(SpecError::Needs { field: "ports.number", needs });
-            }
-            let is_first_http_port =
-                speaks_http(port) && !self.ports.iter().take(index).any(speaks_http);
-            port.check_addresses(self, is_first_http_port)?;
-            if port.protocol == PortProtocol::Openai && !is_first_http_port {
-                let needs = "the models at the first port that speaks HTTP";
-                return Err(SpecError::Needs { field: "ports.protocol", needs });
-            }
-            if !speaks_http(port) && port.belongs_to_nodes() {
-                let needs = "a number outside of 4700 to 4799, the ports of Covey itself";
-                return Err(SpecError::Needs { field: "ports.number", needs });
-            }
-            let health = &port.health;
-            for (field, value, min, max) in [
-                ("ports.number", port.number.map_or(1, u64::from), 1, 65_535),
-                ("ports.health.every_ms", health.every_ms, 100, 3_600_000),
-                ("ports.health.timeout_ms", health.timeout_ms.unwrap_or(100), 100, 86_400_000),
-                ("ports.health.failures", u64::from(health.failures), 1, 1_000),
-            ] {
-                if !(min..=max).contains(&value) {
-                    return Err(SpecError::OutOfBounds { field, value, min, max });
-                }
-            }
-            if health.path.as_ref().is_some_and(|path| !path.starts_with('/')) {
-                let needs = "a `/` at its beginning";
-                return Err(SpecError::Needs { field: "ports.health.path", needs });
-            }
-            if health.timeout_ms.is_some() && health.path.is_none() {
-                let needs = "ports.health.path: a busy server passes the check without a path";
-                return Err(SpecError::Needs { field: "ports.health.timeout_ms", needs });
-            }
-            if health.path.is_some() && !speaks_http(port) {
-                let needs = "a port that speaks HTTP";
-                return Err(SpecError::Needs { field: "ports.health.path", needs });
-            }
+            let (earlier_ports, _) = self.ports.split_at(index);
+            self.check_port(port, earlier_ports)?;
+            check_health(port)?;
         }
+
+        Ok(())
+    }
+
+    /// Checks the name, number and addresses of a port, also against the ports listed before it.
+    fn check_port(&self, port: &Port, earlier_ports: &[Port]) -> Result<(), SpecError> {
+        let is_repeated = earlier_ports.iter().any(|other| other.name == port.name);
+        if is_repeated || !port.has_valid_name() {
+            return Err(SpecError::PortName { name: port.name.clone() });
+        }
+        if port.number.is_some() && earlier_ports.iter().any(|other| other.number == port.number) {
+            let needs = "a different number for each port";
+            return Err(SpecError::Needs { field: "ports.number", needs });
+        }
+
+        let speaks_http = port.protocol.is_http();
+        let is_first_http_port = speaks_http && Port::first_http(earlier_ports).is_none();
+        port.check_addresses(self, is_first_http_port)?;
+        if port.protocol == PortProtocol::Openai && !is_first_http_port {
+            let needs = "the models at the first port that speaks HTTP";
+            return Err(SpecError::Needs { field: "ports.protocol", needs });
+        }
+
+        if !speaks_http && port.belongs_to_nodes() {
+            let needs = "a number outside of 4700 to 4799, the ports of Covey itself";
+            return Err(SpecError::Needs { field: "ports.number", needs });
+        }
+        if let Some(number) = port.number {
+            check_range("ports.number", number.into(), 1..=65_535)?;
+        }
+
         Ok(())
     }
 
     fn check_secrets(&self) -> Result<(), SpecError> {
-        let needs_error = |needs| Err(SpecError::Needs { field: "secrets", needs });
+        // A project checks the secrets of each service separately.
+        if matches!(self.runtime, Runtime::Project(_)) {
+            return Ok(());
+        }
+
+        let names: BTreeSet<&SecretName> = self.secrets.iter().collect();
         let variables: BTreeSet<&str> = self.secrets.iter().map(SecretName::variable).collect();
+        require(variables.len() == names.len(), "secrets", "a different variable for each secret")?;
+
         match &self.runtime {
-            Runtime::Project(_) => Ok(()),
-            _ if variables.len() < self.secrets.iter().collect::<BTreeSet<_>>().len() => {
-                needs_error("a different variable for each secret")
+            Runtime::Builtin { .. } | Runtime::Endpoint { url: None, .. } => {
+                require(self.secrets.is_empty(), "secrets", "a program, or an API at runtime.url")
             }
-            Runtime::Builtin { .. } | Runtime::Endpoint { url: None, .. }
-                if !self.secrets.is_empty() =>
-            {
-                needs_error("a program, or an API at runtime.url")
+            Runtime::Program(Program { env, .. }) => {
+                let overlaps_env = variables.iter().any(|name| env.contains_key(*name));
+                require(!overlaps_env, "secrets", "variables that runtime.env does not set")
             }
-            Runtime::Program(Program { env, .. })
-                if variables.iter().any(|name| env.contains_key(*name)) =>
-            {
-                needs_error("variables that runtime.env does not set")
-            }
-            Runtime::Builtin { .. } | Runtime::Program(_) | Runtime::Endpoint { .. } => Ok(()),
+            Runtime::Endpoint { url: Some(_), .. } | Runtime::Project(_) => Ok(()),
         }
     }
 
     fn check_data(&self) -> Result<(), SpecError> {
         let Some(data) = &self.data else { return Ok(()) };
+
         if matches!(self.runtime.kind(), RuntimeKind::Builtin | RuntimeKind::Endpoint) {
             return Err(SpecError::Needs { field: "data", needs: "a program" });
         }
@@ -458,18 +469,11 @@ impl AgentSpec {
             let needs = "an agent without data, which is its state";
             return Err(SpecError::Needs { field: "handoff.state", needs });
         }
-        let patterns = data.exclude.len() as u64;
-        for (field, value, min, max) in [
-            ("data.copy_every_s", data.copy_every_s, 1, 86_400),
-            ("data.takeover_after_s", data.takeover_after_s, 0, 30 * 86_400),
-            ("data.max_loss_s", data.max_loss_s, 1, 30 * 86_400),
-            ("data.exclude", patterns, 0, DataFolder::MAX_PATTERNS),
-        ] {
-            if !(min..=max).contains(&value) {
-                return Err(SpecError::OutOfBounds { field, value, min, max });
-            }
-        }
-        Ok(())
+
+        check_range("data.copy_every_s", data.copy_every_s, 1..=86_400)?;
+        check_range("data.takeover_after_s", data.takeover_after_s, 0..=30 * 86_400)?;
+        check_range("data.max_loss_s", data.max_loss_s, 1..=30 * 86_400)?;
+        check_len("data.exclude", &data.exclude, DataFolder::MAX_PATTERNS)
     }
 
     /// Returns `true` if the agent moves by a hand-off of its exported state or of its data folder.
@@ -482,6 +486,7 @@ impl AgentSpec {
     pub fn hands_over_state(&self) -> bool {
         let resumes =
             self.restart.policy == RestartPolicy::Permanent || self.home_of_data().is_some();
+
         match self.data {
             Some(_) => resumes && self.class != PartitionClass::Exclusive,
             None => self.handoff.state,
@@ -520,7 +525,10 @@ impl AgentSpec {
     /// Returns the concurrency limit; `None` if unlimited.
     #[must_use]
     pub fn concurrency_limit(&self) -> Option<u32> {
-        (self.runtime.kind() != RuntimeKind::Builtin).then_some(self.limits.concurrency)
+        if self.runtime.kind() == RuntimeKind::Builtin {
+            return None;
+        }
+        Some(self.limits.concurrency)
     }
 
     /// Returns the number of replicas, clamped to the range that this version of Covey supports.
@@ -531,10 +539,10 @@ impl AgentSpec {
 
     /// Returns the names of the instances: the agent's name, or a name per replica.
     pub fn instances(&self) -> impl Iterator<Item = Name> + '_ {
-        let single = self.replica_count() == 1;
-        let numbers = 1..=if single { 0 } else { self.replica_count() };
-        let numbered = numbers.filter_map(|number| self.instance(number));
-        single.then(|| self.name.clone()).into_iter().chain(numbered)
+        let count = self.replica_count();
+        (1..=count).filter_map(move |number| {
+            if count == 1 { Some(self.name.clone()) } else { self.instance(number) }
+        })
     }
 
     /// Returns the name of a replica, counted from 1.
@@ -544,9 +552,11 @@ impl AgentSpec {
     }
 
     fn longest_instance_name_len(&self) -> u64 {
-        let digits =
-            if self.replica_count() == 1 { 0 } else { self.replica_count().to_string().len() + 1 };
-        (self.name.as_str().len() + digits) as u64
+        let suffix_len = match self.replica_count() {
+            1 => 0,
+            count => format!(".{count}").len(),
+        };
+        (self.name.as_str().len() + suffix_len) as u64
     }
 
     /// Returns `true` if two instances may run at once for a moment. A move then starts the new
@@ -558,6 +568,7 @@ impl AgentSpec {
     ///   instances could write to the same files.
     /// - Agents that accept messages: they call their node under their own name, which only one
     ///   instance owns.
+    /// - Single containers with bindings: the engine opens each number only once.
     #[must_use]
     pub fn may_overlap(&self) -> bool {
         let uses_folder = match &self.runtime {
@@ -565,9 +576,11 @@ impl AgentSpec {
             Runtime::Program(program) => program.folder.is_some(),
             Runtime::Project(project) => project.uses_computer(),
         };
+
         self.accepts_no_messages()
             && !self.ports.is_empty()
             && !uses_folder
+            && !self.runtime.has_standalone_bindings()
             && !self.keeps_state()
             && self.class.permits_duplicates()
     }
@@ -585,6 +598,55 @@ impl AgentSpec {
     }
 }
 
+/// Validates the health check of a port.
+fn check_health(port: &Port) -> Result<(), SpecError> {
+    let health = &port.health;
+    check_range("ports.health.every_ms", health.every_ms, 100..=3_600_000)?;
+    if let Some(timeout_ms) = health.timeout_ms {
+        check_range("ports.health.timeout_ms", timeout_ms, 100..=86_400_000)?;
+    }
+    check_range("ports.health.failures", health.failures.into(), 1..=1_000)?;
+
+    match &health.path {
+        Some(path) => {
+            require(path.starts_with('/'), "ports.health.path", "a `/` at its beginning")?;
+            require(port.protocol.is_http(), "ports.health.path", "a port that speaks HTTP")
+        }
+        None => require(
+            health.timeout_ms.is_none(),
+            "ports.health.timeout_ms",
+            "ports.health.path: a busy server passes the check without a path",
+        ),
+    }
+}
+
+/// Fails with the message "`field` needs `needs`" unless a rule is met.
+pub(super) fn require(
+    is_met: bool,
+    field: &'static str,
+    needs: &'static str,
+) -> Result<(), SpecError> {
+    if is_met { Ok(()) } else { Err(SpecError::Needs { field, needs }) }
+}
+
+fn check_range(
+    field: &'static str,
+    value: u64,
+    range: RangeInclusive<u64>,
+) -> Result<(), SpecError> {
+    if range.contains(&value) {
+        return Ok(());
+    }
+
+    let (min, max) = range.into_inner();
+    Err(SpecError::OutOfBounds { field, value, min, max })
+}
+
+fn check_len<T>(field: &'static str, list: &[T], max: u64) -> Result<(), SpecError> {
+    check_range(field, list.len() as u64, 0..=max)
+}
+
+/// Returns `true` for a relative path that cannot lead out of its folder on any operating system.
 fn is_inside_folder(path: &str) -> bool {
     !path.is_empty()
         && !path.contains(['\\', ':', '\0'])

@@ -1,4 +1,7 @@
 //! Status of an agent instance, and its exit.
+//!
+//! An *instance* is one run of an agent. Its node publishes the status to all members, so the
+//! history of restarts survives a move to another node.
 
 use std::{fmt, time::Duration};
 
@@ -10,6 +13,7 @@ use crate::{DurationExt as _, agent::StackLease, ansi, excerpt::Excerpt, ids::Ep
 /// Status of an agent instance, reported by its node.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AgentStatus {
+    /// Number of the instance; a later instance has a higher epoch.
     pub epoch: Epoch,
     /// Value of [`Intent::generation`](crate::agent::Intent::generation) at the start.
     pub generation: u64,
@@ -101,14 +105,19 @@ impl AgentExit {
     /// and npm end with their version or their log file, and have the error further up.
     #[must_use]
     pub fn error_line(&self) -> Option<String> {
-        let lines = self.tail.iter().map(|line| ansi::strip(line).trim().to_owned());
-        let mut lines = lines.filter(|line| !line.is_empty());
+        let mut lines = self
+            .tail
+            .iter()
+            .map(|line| ansi::strip(line).trim().to_owned())
+            .filter(|line| !line.is_empty());
         let last = lines.next_back()?;
 
         let is_trailer = last.starts_with("npm ") || last.starts_with("Node.js v");
-        let error = lines.rfind(|line| {
-            is_trailer && (line.contains("Error: ") || line.contains("Missing script"))
-        });
+        if !is_trailer {
+            return Some(last);
+        }
+
+        let error = lines.rfind(|line| line.contains("Error: ") || line.contains("Missing script"));
         Some(error.unwrap_or(last))
     }
 }

@@ -1,4 +1,8 @@
 //! Places to which an agent writes, and of which Covey takes no snapshots.
+//!
+//! A *place* is a path, a volume, or a set of files. Covey names unprotected places to people,
+//! because no restore brings their files back. Some places also *pin* the agent to its computer,
+//! because it would find other files anywhere else.
 
 use std::{collections::BTreeSet, fmt};
 
@@ -28,8 +32,12 @@ impl UnprotectedPlace {
     /// Lists places for a sentence, as in `/srv/db, the volume media`; `None` if there are none.
     #[must_use]
     pub fn list(places: &[Self]) -> Option<String> {
+        if places.is_empty() {
+            return None;
+        }
+
         let phrases: Vec<String> = places.iter().map(Self::to_string).collect();
-        (!phrases.is_empty()).then(|| phrases.join(", "))
+        Some(phrases.join(", "))
     }
 }
 
@@ -45,34 +53,43 @@ impl fmt::Display for UnprotectedPlace {
 }
 
 impl AgentSpec {
-    /// Returns the unprotected places that the specification shows, sorted. Paths that an unconfined
-    /// program opens by itself are not among them.
+    /// Returns the unprotected places that the specification shows, sorted. Paths that an
+    /// unconfined program opens by itself are not among them.
     #[must_use]
     pub fn unprotected_places(&self) -> Vec<UnprotectedPlace> {
-        let patterns = self.data.iter().flat_map(|data| &data.exclude);
         let mut places = if let Runtime::Project(project) = &self.runtime {
             project.places_without_snapshots(|mount| !mount.is_read_only)
         } else {
             self.local_places()
         };
-        places.extend(patterns.cloned().map(UnprotectedPlace::Excluded));
+        if let Some(data) = &self.data {
+            places.extend(data.exclude.iter().cloned().map(UnprotectedPlace::Excluded));
+        }
+
         places.sort();
         places
     }
 
-    /// Returns the unprotected places of the specification, and the links and disks that `snapshot` names.
+    /// Returns the unprotected places of the specification, and the links and disks that `snapshot`
+    /// names.
     #[must_use]
     pub fn places_outside(&self, snapshot: Option<&DataSnapshot>) -> Vec<UnprotectedPlace> {
         let mut places = self.unprotected_places();
-        for path in snapshot.iter().flat_map(|snapshot| &snapshot.outward_links) {
-            // A link in a container reaches the computer only through a mount, which is listed already.
+        let Some(snapshot) = snapshot else { return places };
+
+        for path in &snapshot.outward_links {
+            // Only the links of a program count. A link in a container reaches the computer only
+            // through a mount, which is listed already.
             if matches!(self.runtime, Runtime::Program(_)) {
                 places.push(UnprotectedPlace::Link(path.clone()));
             } else if path.starts_with('/') {
                 let disk = UnprotectedPlace::Path(path.clone());
-                places.extend(Some(disk).filter(|disk| !places.contains(disk)));
+                if !places.contains(&disk) {
+                    places.push(disk);
+                }
             }
         }
+
         places
     }
 
@@ -88,10 +105,10 @@ impl AgentSpec {
                 paths.cloned().map(UnprotectedPlace::Path).collect()
             }
             Runtime::Project(project) => {
-                let volumes = project.services.values().flat_map(|service| &service.volumes);
-                volumes.filter_map(|text| project.local_place(Mount::parse(text))).collect()
+                project.service_mounts().filter_map(|mount| project.local_place(mount)).collect()
             }
         };
+
         places.into_iter().collect()
     }
 
@@ -129,21 +146,24 @@ impl Project {
             MountClass::NetworkShare | MountClass::StaysHere => true,
             MountClass::System => false,
         };
-        (is_outside && !mount.is_read_only).then(|| self.place(mount.source))
+
+        if is_outside && !mount.is_read_only { Some(self.place(mount.source)) } else { None }
     }
 
-    /// Returns the network shares and the mounts that stay here, of those that `select` picks, sorted.
+    /// Returns the sorted places of the mounts that `select` accepts, and that are network shares
+    /// or stay on their computer.
     pub fn places_without_snapshots(
         &self,
         select: impl Fn(&Mount<'_>) -> bool,
     ) -> Vec<UnprotectedPlace> {
-        let mounts = self.service_mounts().filter(select).filter(|mount| {
-            matches!(
-                self.mount_class(mount.source),
-                MountClass::NetworkShare | MountClass::StaysHere
-            )
-        });
-        let places: BTreeSet<_> = mounts.map(|mount| self.place(mount.source)).collect();
+        let mut places = BTreeSet::new();
+        for mount in self.service_mounts().filter(select) {
+            let class = self.mount_class(mount.source);
+            if matches!(class, MountClass::NetworkShare | MountClass::StaysHere) {
+                places.insert(self.place(mount.source));
+            }
+        }
+
         places.into_iter().collect()
     }
 

@@ -1,4 +1,7 @@
 //! Kinds of problems, and their alert rules.
+//!
+//! A *problem* is a state that needs a person, and stays open until its cause is gone. A problem
+//! that lasts is recorded as an alert, under the rule that [`ProblemKind::rule`] returns.
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -17,6 +20,7 @@ pub enum ProblemSeverity {
     Notice,
 }
 
+/// Defines `ProblemKind` from a table in which each row has a variant, its name and its severity.
 macro_rules! kinds {
     ($($(#[doc = $doc:literal])+ $kind:ident $name:literal $severity:ident;)*) => {
         /// Kind of a problem.

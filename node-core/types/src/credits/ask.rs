@@ -1,4 +1,4 @@
-//! Prices of work.
+//! Prices of work: the [`Ask`] of a node for one second, and the resulting [`Cost`].
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -18,7 +18,7 @@ impl Ask {
     /// Creates a price in thousandths per second; `None` for zero.
     #[must_use]
     pub fn new(thousandths: u32) -> Option<Self> {
-        (thousandths > 0).then_some(Self(thousandths))
+        if thousandths == 0 { None } else { Some(Self(thousandths)) }
     }
 
     /// Returns the price in thousandths per second.
@@ -30,6 +30,7 @@ impl Ask {
     /// Returns the price of a duration in microseconds.
     #[must_use]
     pub fn cost_of(self, duration_us: u64) -> Cost {
+        // Microseconds times thousandths per second are billionths of a credit.
         Cost(duration_us.saturating_mul(u64::from(self.0)))
     }
 }

@@ -1,4 +1,7 @@
 //! Events that follow from the cluster state.
+//!
+//! The cluster state is the state machine behind the Raft log: locks, barriers, the ledger and so
+//! on. Every node applies the same log, and so derives these events by itself.
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;

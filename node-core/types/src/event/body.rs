@@ -30,6 +30,8 @@ impl EventBody {
         let mut max_depth = 0;
         let mut in_string = false;
         let mut escaped = false;
+
+        // The text is valid JSON, so it is enough to count the brackets outside of strings.
         for byte in self.as_str().bytes() {
             match byte {
                 _ if escaped => escaped = false,
@@ -43,6 +45,8 @@ impl EventBody {
                 _ => {}
             }
         }
+
+        // The braces of the body itself do not count.
         max_depth.saturating_sub(1)
     }
 
@@ -52,12 +56,14 @@ impl EventBody {
         deserializer: D,
     ) -> Result<Self, D::Error> {
         let body = Self(Box::deserialize(deserializer)?);
+
         if !body.as_str().starts_with('{') {
             return Err(D::Error::custom("the body of an event is an object"));
         }
         if body.depth() > AppEvent::MAX_DEPTH {
             return Err(D::Error::custom("the body of an event nests too deep"));
         }
+
         Ok(body)
     }
 }

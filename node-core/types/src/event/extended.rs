@@ -1,4 +1,8 @@
 //! Events with fields that this version does not know: stored and forwarded verbatim.
+//!
+//! Nodes of different versions share their events. If an older node parsed an event and encoded it
+//! again, the new fields would be lost, so it keeps the original JSON text. The same mechanism
+//! adds [`Repeats`] to an event of any kind.
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::Value;
@@ -10,7 +14,9 @@ use crate::{ids::Name, time::Wall};
 /// Event of a later version, or with [`Repeats`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ExtendedPayload {
+    /// Whole payload, as it was received.
     text: EventBody,
+    /// Part that this version understands; `None` if it cannot parse the payload.
     known: Option<Box<EventKind>>,
 }
 
@@ -44,8 +50,10 @@ impl ExtendedPayload {
             #[serde(rename = "kind")]
             _kind: String,
         }
+
         // Only validates that the text has a `kind`.
         let Kind { .. } = serde_json::from_str(text)?;
+
         let text = EventBody::deserialize_verbatim(&mut serde_json::Deserializer::from_str(text))?;
         Ok(Self { text, known: known.map(Box::new) })
     }
@@ -62,7 +70,10 @@ impl EventKind {
     /// extended event if there is one, and otherwise `self`.
     #[must_use]
     pub fn base_kind(&self) -> &Self {
-        self.extended().and_then(|extended| extended.known.as_deref()).unwrap_or(self)
+        match self {
+            Self::Extended(ExtendedPayload { known: Some(known), .. }) => known,
+            _ => self,
+        }
     }
 
     /// Returns the number of occurrences, if the event stands for several.
@@ -75,7 +86,10 @@ impl EventKind {
     #[must_use]
     pub fn repeated(self, repeats: &Repeats) -> Self {
         let text = serde_json::to_string(&Repeated { payload: &self, repeats }).unwrap_or_default();
-        ExtendedPayload::read(&text, Some(self.clone())).map_or(self, Self::Extended)
+        match ExtendedPayload::read(&text, Some(self.clone())) {
+            Ok(extended) => Self::Extended(extended),
+            Err(_) => self,
+        }
     }
 
     fn extended(&self) -> Option<&ExtendedPayload> {
@@ -86,26 +100,30 @@ impl EventKind {
     /// parsing dropped.
     pub(super) fn is_all_of(&self, text: &str) -> bool {
         let reencoded_text = serde_json::to_string(self).unwrap_or_default();
-        let parse = |text| serde_json::from_str::<Value>(text).unwrap_or_default();
-        reencoded_text == text || !has_additional_field(&parse(text), &parse(&reencoded_text))
+        if reencoded_text == text {
+            return true;
+        }
+
+        // The texts may also differ in the order of fields, or in fields with default values.
+        let original: Value = serde_json::from_str(text).unwrap_or_default();
+        let reencoded: Value = serde_json::from_str(&reencoded_text).unwrap_or_default();
+        !has_additional_field(&original, &reencoded)
     }
 }
 
 /// Returns `true` if `original` has a field that `reencoded` lacks.
 fn has_additional_field(original: &Value, reencoded: &Value) -> bool {
     match (original, reencoded) {
-        (Value::Object(original), Value::Object(reencoded)) => {
-            original.iter().any(|(name, value)| {
-                reencoded
-                    .get(name)
-                    .map_or(!value.is_null(), |reencoded| has_additional_field(value, reencoded))
+        (Value::Object(fields), Value::Object(kept_fields)) => {
+            fields.iter().any(|(name, value)| match kept_fields.get(name) {
+                Some(kept) => has_additional_field(value, kept),
+                None => !value.is_null(),
             })
         }
-        (Value::Array(original), Value::Array(reencoded)) => original
-            .iter()
-            .zip(reencoded)
-            .any(|(original, reencoded)| has_additional_field(original, reencoded)),
-        (_, _) => false,
+        (Value::Array(items), Value::Array(kept_items)) => {
+            items.iter().zip(kept_items).any(|(item, kept)| has_additional_field(item, kept))
+        }
+        _ => false,
     }
 }
 
@@ -114,6 +132,8 @@ impl Serialize for EventKind {
         if let Some(extended) = self.extended() {
             return extended.text.serialize(serializer);
         }
+
+        // This is no recursion: `#[serde(remote = "Self")]` derives an inherent function.
         Self::serialize(self, serializer)
     }
 }
@@ -121,6 +141,7 @@ impl Serialize for EventKind {
 /// Reads only payloads of this version; [`EventKind::from_json`] reads those of all versions.
 impl<'de> Deserialize<'de> for EventKind {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        // As above, this calls the derived inherent function.
         Self::deserialize(deserializer)
     }
 }

@@ -43,13 +43,15 @@ impl EventType {
     ///
     /// [`EventNameError::NotAType`] if `text` is invalid.
     pub fn new(text: &str) -> Result<Self, EventNameError> {
-        let is_word_char =
-            |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "_-".contains(c);
-        let is_word = |word: &str| !word.is_empty() && word.chars().all(is_word_char);
         let is_valid =
             text.len() <= Self::MAX_LEN && text.contains('.') && text.split('.').all(is_word);
-        is_valid.then(|| Self(text.into())).ok_or(EventNameError::NotAType)
+        if is_valid { Ok(Self(text.into())) } else { Err(EventNameError::NotAType) }
     }
+}
+
+fn is_word(word: &str) -> bool {
+    !word.is_empty()
+        && word.chars().all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || "_-".contains(c))
 }
 
 checked_text!(EventType, EventNameError);
@@ -70,11 +72,12 @@ impl FromStr for EventId {
     type Err = EventNameError;
 
     fn from_str(text: &str) -> Result<Self, EventNameError> {
-        let parse = || {
-            let (origin, seq) = text.split_once('/')?;
-            Some(Self { origin: origin.parse().ok()?, seq: seq.parse().ok()? })
-        };
-        parse().ok_or(EventNameError::NotAnEvent)
+        let (origin, seq) = text.split_once('/').ok_or(EventNameError::NotAnEvent)?;
+
+        match (origin.parse(), seq.parse()) {
+            (Ok(origin), Ok(seq)) => Ok(Self { origin, seq }),
+            _ => Err(EventNameError::NotAnEvent),
+        }
     }
 }
 

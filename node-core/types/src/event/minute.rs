@@ -1,4 +1,8 @@
 //! Rate limit of events: per name, and in total.
+//!
+//! A busy lock or variable could flood the history that every node stores. [`EventBudget`] admits
+//! a fixed number of events per minute, and counts the rest, so that the caller can record how many
+//! were omitted.
 
 use std::collections::BTreeMap;
 
@@ -46,14 +50,21 @@ impl EventBudget {
         if clock < self.ends_at() {
             return Vec::new();
         }
+
         let ended_minute = std::mem::take(self);
         self.began = clock;
-        let omitted_by_name =
-            ended_minute.names.into_iter().filter(|(_, (_, omitted))| *omitted > 0);
-        let omitted_by_name = omitted_by_name.map(|(name, (_, omitted))| (Some(name), omitted));
-        omitted_by_name
-            .chain((ended_minute.others > 0).then_some((None, ended_minute.others)))
-            .collect()
+
+        let mut omissions = Vec::new();
+        for (name, (_published, omitted)) in ended_minute.names {
+            if omitted > 0 {
+                omissions.push((Some(name), omitted));
+            }
+        }
+        if ended_minute.others > 0 {
+            omissions.push((None, ended_minute.others));
+        }
+
+        omissions
     }
 
     /// Returns the end of the minute, in nanoseconds.
@@ -68,8 +79,9 @@ impl EventBudget {
         self.others > 0 || self.names.values().any(|(_, omitted)| *omitted > 0)
     }
 
-    /// Counts an event of `name`.
+    /// Counts an event of `name`, and decides whether to publish it.
     pub fn count(&mut self, name: Name) -> BudgetVerdict {
+        // Once the budget is spent, new names share one count, which bounds the size of `names`.
         let is_full = self.published_count >= Self::MAX_EVENTS;
         if is_full && !self.names.contains_key(&name) {
             self.others += 1;
@@ -79,12 +91,14 @@ impl EventBudget {
                 BudgetVerdict::Omitted
             };
         }
+
         let (published, omitted) = self.names.entry(name.clone()).or_default();
         if !is_full && *published < Self::MAX_PER_NAME {
             *published += 1;
             self.published_count += 1;
             return BudgetVerdict::Recorded;
         }
+
         *omitted += 1;
         if *omitted == 1 { BudgetVerdict::FirstOmitted(Some(name)) } else { BudgetVerdict::Omitted }
     }

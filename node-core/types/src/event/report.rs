@@ -1,4 +1,7 @@
 //! Application events: events published by users and programs.
+//!
+//! Such an event is also called a *report*. It has a type and a JSON body of the publisher's
+//! choice. Events are published in batches, which are accepted or rejected as a whole.
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -131,24 +134,26 @@ impl AppEvent {
         if batch.len() > Self::MAX_BATCH {
             return Err(ReportError::TooMany { count: batch.len(), max: Self::MAX_BATCH });
         }
+
         let mut total = 0;
         for (index, report) in batch.iter().enumerate() {
             if report.body.depth() > Self::MAX_DEPTH {
                 return Err(ReportError::TooDeep { index, max: Self::MAX_DEPTH });
             }
+
             let len = report.body.as_str().len();
             if len > Self::MAX_BODY_LEN {
                 return Err(ReportError::TooLarge { index, len, max: Self::MAX_BODY_LEN });
             }
             total += len;
-            let is_valid_correlation = |text: &String| {
-                (1..=Self::MAX_CORRELATION_LEN).contains(&text.len())
-                    && !text.chars().any(char::is_control)
-            };
-            if !report.correlation.as_ref().is_none_or(is_valid_correlation) {
+
+            if let Some(correlation) = &report.correlation
+                && !is_valid_correlation(correlation)
+            {
                 return Err(ReportError::Correlation { index, max: Self::MAX_CORRELATION_LEN });
             }
         }
+
         if total > Self::MAX_BATCH_LEN {
             return Err(ReportError::AllTooLarge { len: total, max: Self::MAX_BATCH_LEN });
         }
@@ -161,6 +166,10 @@ impl AppEvent {
         let correlation = self.correlation.as_ref().map_or(0, String::len);
         self.kind.as_str().len() + correlation + self.body.as_str().len() + 128
     }
+}
+
+fn is_valid_correlation(text: &str) -> bool {
+    (1..=AppEvent::MAX_CORRELATION_LEN).contains(&text.len()) && !text.chars().any(char::is_control)
 }
 
 impl EventClass {

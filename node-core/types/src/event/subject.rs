@@ -90,6 +90,7 @@ impl EventKind {
             }
             _ => return None,
         };
+
         Some(format!("{:?} {detail}", discriminant(self)))
     }
 }

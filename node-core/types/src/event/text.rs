@@ -1,5 +1,7 @@
-//! JSON text of payloads, in messages and in the store; the body of an application event is not
-//! parsed.
+//! JSON text of event payloads, in messages and in the database.
+//!
+//! A payload stays JSON even inside a binary message, so that nodes of different versions can
+//! exchange it. Application events have a fast path, which leaves their body unparsed.
 
 use std::fmt;
 
@@ -44,24 +46,31 @@ impl EventKind {
     ///
     /// # Errors
     ///
-    /// Same as the deserialiser.
+    /// Fails if `text` is no JSON object with a `kind`, or is an invalid application event.
     pub fn from_json(text: &str) -> serde_json::Result<Self> {
         let is_report = text.starts_with(REPORT_PREFIX);
         if is_report && let Ok(report) = read_report(text) {
             return Ok(Self::Reported(report));
         }
-        match serde_json::from_str::<Self>(text) {
-            Err(error) if is_report => Err(error),
-            Ok(kind) if !is_report && kind.is_all_of(text) => Ok(kind),
-            parse_result => ExtendedPayload::read(text, parse_result.ok()).map(Self::Extended),
-        }
+
+        let known_part = match serde_json::from_str::<Self>(text) {
+            Ok(kind) if !is_report && kind.is_all_of(text) => return Ok(kind),
+            Ok(kind) => Some(kind),
+            Err(error) if is_report => return Err(error),
+            Err(_) => None,
+        };
+
+        // The payload has a kind or fields that this version does not know, so its text is kept.
+        ExtendedPayload::read(text, known_part).map(Self::Extended)
     }
 }
 
+/// Parses an application event except for its body. Fails if the event has unknown fields.
 fn read_report(text: &str) -> serde_json::Result<AppEvent> {
     let mut deserializer = serde_json::Deserializer::from_str(text);
     let encoded_report = EncodedReport::deserialize(&mut deserializer)?;
     deserializer.end()?;
+
     let EncodedReport { _tag, kind, body, correlation, parent, class, batch, source } =
         encoded_report;
     Ok(AppEvent { kind, body, correlation, parent, class, batch, source })
@@ -77,6 +86,7 @@ pub fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<EventKi
         let text = serde_json::Value::deserialize(deserializer)?.to_string();
         return EventKind::from_json(&text).map_err(D::Error::custom);
     }
+
     deserializer.deserialize_str(EventKindVisitor)
 }
 

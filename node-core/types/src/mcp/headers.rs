@@ -26,36 +26,48 @@ pub fn for_request(
     schema: impl FnOnce(&str) -> Option<Box<RawValue>>,
 ) -> Vec<(String, String)> {
     let mut headers = vec![("mcp-method".to_owned(), method.to_owned())];
+
     let member = match method {
         "tools/call" | "prompts/get" => "name",
         "resources/read" => "uri",
         _ => return headers,
     };
     let Some(name) = scalar_text(&parse_member(params, member)) else { return headers };
-    let schema = if method == "tools/call" { schema(&name) } else { None };
-    headers.push(("mcp-name".to_owned(), name));
-    if let Some(schema) = schema.and_then(|schema| serde_json::from_str(schema.get()).ok()) {
+    headers.push(("mcp-name".to_owned(), name.clone()));
+
+    // The schema of a tool can ask for some of the arguments to be repeated as well.
+    if method == "tools/call"
+        && let Some(raw_schema) = schema(&name)
+        && let Ok(schema) = serde_json::from_str::<Value>(raw_schema.get())
+    {
         add_arguments(&schema, &parse_member(params, "arguments"), &mut headers);
     }
+
     headers
 }
 
 /// Adds the arguments whose schema names a header.
 fn add_arguments(schema: &Value, arguments: &Value, headers: &mut Vec<(String, String)>) {
-    let properties = schema.get("properties").and_then(Value::as_object);
-    for (name, schema) in properties.into_iter().flatten() {
+    let Some(properties) = schema.get("properties").and_then(Value::as_object) else { return };
+
+    for (name, property) in properties {
         let Some(argument) = arguments.get(name) else { continue };
-        let header = schema.get(HEADER_ANNOTATION).and_then(Value::as_str);
-        if let Some((header, text)) = header.zip(scalar_text(argument)) {
+
+        if let Some(header) = property.get(HEADER_ANNOTATION).and_then(Value::as_str)
+            && let Some(text) = scalar_text(argument)
+        {
             headers.push((format!("mcp-param-{}", header.to_ascii_lowercase()), text));
         }
-        add_arguments(schema, argument, headers);
+
+        // An argument that is an object may have annotated properties of its own.
+        add_arguments(property, argument, headers);
     }
 }
 
 /// Parses a member; null if it is absent.
 fn parse_member(params: &Members, name: &str) -> Value {
-    params.get(name).and_then(|value| serde_json::from_str(value.get()).ok()).unwrap_or_default()
+    let Some(value) = params.get(name) else { return Value::Null };
+    serde_json::from_str(value.get()).unwrap_or_default()
 }
 
 /// Returns a value as text; `None` for null, lists and objects, which no header repeats.
@@ -67,13 +79,16 @@ fn scalar_text(value: &Value) -> Option<String> {
     }
 }
 
-/// Encodes a text as the value of a header.
+/// Encodes a text as the value of a header, in base64 if it would not arrive unchanged otherwise.
 #[must_use]
 pub fn encode(text: &str) -> String {
-    let is_plain = text.bytes().all(|byte| (0x20..0x7f).contains(&byte)) && text.trim() == text;
-    if is_plain && !text.starts_with(BASE64_PREFIX) {
+    let is_printable_ascii = text.bytes().all(|byte| (0x20..0x7f).contains(&byte));
+    let has_outer_spaces = text.trim() != text;
+    let looks_encoded = text.starts_with(BASE64_PREFIX);
+    if is_printable_ascii && !has_outer_spaces && !looks_encoded {
         return text.to_owned();
     }
+
     format!("{BASE64_PREFIX}{}{BASE64_SUFFIX}", blob::encode(text.as_bytes()))
 }
 

@@ -49,8 +49,10 @@ pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
     if *version != VERSION {
         return Err(DecodeError::Version(*version));
     }
-    match take(body)? {
-        (value, []) => Ok(value),
-        (_, _) => Err(DecodeError::Malformed),
+
+    let (value, trailing_bytes) = take(body)?;
+    if !trailing_bytes.is_empty() {
+        return Err(DecodeError::Malformed);
     }
+    Ok(value)
 }

@@ -1,7 +1,8 @@
 //! Values that nodes forward unchanged, even with content of a later version.
 //!
 //! Nodes of several versions store long-lived values, and send them to nodes that lack them. An
-//! [`OpenEnum`] enum retains the original bytes of a later version beside the part that this version
+//! older node would lose the newer fields and variants if it decoded and re-encoded such a value.
+//! An [`OpenEnum`] therefore keeps the original bytes beside the part that this version
 //! understands. On the wire the value is preceded by its length.
 
 use serde::{Deserialize as _, Deserializer, Serializer, de::Error as _, ser::Error as _};
@@ -74,22 +75,27 @@ pub fn write<T: OpenEnum, S: Serializer>(value: &T, serializer: S) -> Result<S::
 /// Same as the deserialiser.
 pub fn read<'de, T: OpenEnum, D: Deserializer<'de>>(deserializer: D) -> Result<T, D::Error> {
     let bytes = <&[u8]>::deserialize(deserializer)?;
-    let known_part = match T::read_plain(bytes) {
+    let known = match T::read_plain(bytes) {
+        Ok(value) if encodes_to(&value, bytes) => return Ok(value),
+        // A value that encodes to other bytes has lost fields of a later version.
         Ok(value) => Some(value),
         Err(FormatError::Variant(_)) => None,
         Err(error) => return Err(D::Error::custom(error)),
     };
-    // A value that encodes to other bytes has lost fields of a later version.
-    let is_lossless =
-        |value: &T| value.write_plain().is_ok_and(|reencoded_bytes| reencoded_bytes == bytes);
-    match known_part {
-        Some(value) if is_lossless(&value) => Ok(value),
-        known_part => Ok(T::from_later(LaterValue { bytes: bytes.into(), known: known_part })),
-    }
+
+    Ok(T::from_later(LaterValue { bytes: bytes.into(), known }))
 }
 
-/// Implements [`OpenEnum`] for an enum that derives serde's traits with `#[serde(remote =
-/// "Self")]`, and has the last variant `#[serde(skip)] Later(Arc<LaterValue<Self>>)`.
+/// Returns `true` if encoding `value` yields exactly `bytes`.
+fn encodes_to<T: OpenEnum>(value: &T, bytes: &[u8]) -> bool {
+    value.write_plain().is_ok_and(|encoded| encoded == bytes)
+}
+
+/// Implements [`OpenEnum`], `Serialize` and `Deserialize` for enums.
+///
+/// Each enum must end with the variant `#[serde(skip)] Later(Arc<LaterValue<Self>>)`, and derive
+/// serde's traits with `#[serde(remote = "Self")]`. That attribute turns the derived code into
+/// inherent functions, which the `Plain` wrappers below call.
 #[macro_export]
 macro_rules! open {
     ($($type:ident),*) => {$(
@@ -106,7 +112,10 @@ macro_rules! open {
                 struct Plain<'a>(&'a $type);
 
                 impl Serialize for Plain<'_> {
-                    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+                    fn serialize<S: serde::Serializer>(
+                        &self,
+                        serializer: S,
+                    ) -> Result<S::Ok, S::Error> {
                         $type::serialize(self.0, serializer)
                     }
                 }
@@ -118,7 +127,9 @@ macro_rules! open {
                 struct Plain($type);
 
                 impl<'de> Deserialize<'de> for Plain {
-                    fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+                    fn deserialize<D: serde::Deserializer<'de>>(
+                        deserializer: D,
+                    ) -> Result<Self, D::Error> {
                         $type::deserialize(deserializer).map(Self)
                     }
                 }

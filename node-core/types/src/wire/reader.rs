@@ -12,10 +12,12 @@ use serde::de::{
 
 use super::format::FormatError;
 
-/// Decodes values.
+/// Serde deserializer that reads from a slice of bytes.
 #[derive(Debug)]
 pub(super) struct WireReader<'de> {
+    /// Bytes that have not been read yet.
     pub(super) input: &'de [u8],
+    /// Number of structs and enums that enclose the current position.
     depth: u8,
 }
 
@@ -37,7 +39,8 @@ impl de::Error for FormatError {
 }
 
 impl<'de> WireReader<'de> {
-    /// Maximum nesting depth: more than any type of this crate.
+    /// Maximum nesting depth, so that hostile input cannot overflow the stack. No type of this
+    /// crate is nested as deeply.
     const MAX_DEPTH: u8 = 100;
 
     pub(super) fn new(input: &'de [u8]) -> Self {
@@ -68,17 +71,21 @@ impl<'de> WireReader<'de> {
         for shift in (0..u128::BITS).step_by(7) {
             let byte = self.byte()?;
             number |= u128::from(byte & 0x7f) << shift;
+
+            // The highest bit is set in every byte but the last.
             if byte & 0x80 == 0 {
                 return T::try_from(number).map_err(|_| FormatError::Range);
             }
         }
+
         Err(FormatError::Range)
     }
 
     /// Reads a zigzag-encoded signed integer.
     fn signed<T: TryFrom<i128>>(&mut self) -> ReadResult<T> {
-        let number: u128 = self.number()?;
-        let number = (number >> 1).cast_signed() ^ -(number & 1).cast_signed();
+        // The lowest bit holds the sign: 0, 1, 2, 3 stand for 0, -1, 1, -2.
+        let zigzag: u128 = self.number()?;
+        let number = (zigzag >> 1).cast_signed() ^ -(zigzag & 1).cast_signed();
         T::try_from(number).map_err(|_| FormatError::Range)
     }
 
@@ -90,6 +97,7 @@ impl<'de> WireReader<'de> {
         if count > self.input.len() { Err(FormatError::End) } else { Ok(count) }
     }
 
+    /// Reads bytes that are preceded by their length.
     #[inline]
     fn bytes(&mut self) -> ReadResult<&'de [u8]> {
         let length = self.number()?;
@@ -111,11 +119,13 @@ impl<'de> WireReader<'de> {
         if self.depth == Self::MAX_DEPTH {
             return Err(FormatError::Range);
         }
+
         let rest = std::mem::replace(&mut self.input, body);
         self.depth += 1;
         let value = read(self)?;
         self.depth -= 1;
         self.input = rest;
+
         Ok(value)
     }
 }
@@ -199,6 +209,7 @@ impl<'de> de::Deserializer<'de> for &mut WireReader<'de> {
     }
 
     fn deserialize_unit<V: Visitor<'de>>(self, visitor: V) -> ReadResult<V::Value> {
+        // A unit takes one byte, because `count` relies on no element being empty.
         let _filler = self.byte()?;
         visitor.visit_unit()
     }
@@ -266,11 +277,15 @@ impl<'de> de::Deserializer<'de> for &mut WireReader<'de> {
         visitor: V,
     ) -> ReadResult<V::Value> {
         let head: u64 = self.number()?;
-        let body = if head & 1 == 1 { self.bytes()? } else { &[] };
+        let has_body = head & 1 == 1;
+        let body = if has_body { self.bytes()? } else { &[] };
+
+        // A variant of a later version has its own error, so that callers can tell it from damage.
         let index = u32::try_from(head >> 1).map_err(|_| FormatError::Range)?;
         if usize::try_from(index).is_ok_and(|index| index >= variants.len()) {
             return Err(FormatError::Variant(index));
         }
+
         self.read_nested(body, |reader| visitor.visit_enum(WireVariant { reader, index }))
     }
 }
@@ -282,9 +297,12 @@ impl<'de> SeqAccess<'de> for PartReader<'_, 'de> {
         &mut self,
         seed: T,
     ) -> ReadResult<Option<T::Value>> {
-        if self.remaining == 0 || self.may_end_early && self.reader.input.is_empty() {
+        // Serde fills in the defaults of the fields that an older version did not write.
+        let ended_early = self.may_end_early && self.reader.input.is_empty();
+        if self.remaining == 0 || ended_early {
             return Ok(None);
         }
+
         self.remaining -= 1;
         seed.deserialize(&mut *self.reader).map(Some)
     }

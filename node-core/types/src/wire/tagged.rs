@@ -12,9 +12,11 @@ use serde::{Deserialize as _, Deserializer, Serialize, Serializer, de::Deseriali
 /// Same as the serialiser.
 pub fn serialize<T: Serialize, S: Serializer>(value: &T, serializer: S) -> Result<S::Ok, S::Error> {
     use serde::ser::Error as _;
+
     if serializer.is_human_readable() {
         return value.serialize(serializer);
     }
+
     let text = serde_json::to_string(value).map_err(S::Error::custom)?;
     serializer.serialize_str(&text)
 }
@@ -28,9 +30,11 @@ pub fn deserialize<'de, T: DeserializeOwned, D: Deserializer<'de>>(
     deserializer: D,
 ) -> Result<T, D::Error> {
     use serde::de::Error as _;
+
     if deserializer.is_human_readable() {
         return T::deserialize(deserializer);
     }
+
     let text = String::deserialize(deserializer)?;
     serde_json::from_str(&text).map_err(D::Error::custom)
 }

@@ -9,17 +9,17 @@ use serde::ser::{self, Serialize};
 
 use super::format::FormatError;
 
-/// Encodes values.
+/// Serde serializer that appends to a buffer.
 #[derive(Debug)]
 pub(super) struct WireWriter {
     pub(super) bytes: Vec<u8>,
 }
 
-/// Writer of the elements of a list, map, tuple or struct. If the value has a length prefix, its
-/// body begins at `start`.
+/// Writer of the elements of a list, map, tuple or struct.
 #[derive(Debug)]
 pub(super) struct PartWriter<'a> {
     writer: &'a mut WireWriter,
+    /// Offset of the body, if its length in bytes must be filled in at the end.
     start: Option<usize>,
 }
 
@@ -65,25 +65,39 @@ impl WireWriter {
     /// needs more than the reserved byte.
     fn end_body(&mut self, start: usize) {
         let length = self.bytes.len() - start;
-        match (u8::try_from(length), self.bytes.get_mut(start - 1)) {
-            (Ok(short_length @ 0..=0x7f), Some(prefix_byte)) => *prefix_byte = short_length,
-            _ => {
-                let mut prefix = Self { bytes: Vec::new() };
-                prefix.length(length);
-                drop(self.bytes.splice(start - 1..start, prefix.bytes));
-            }
+        let prefix_offset = start - 1;
+
+        if let Ok(short_length @ 0..=0x7f) = u8::try_from(length)
+            && let Some(reserved_byte) = self.bytes.get_mut(prefix_offset)
+        {
+            *reserved_byte = short_length;
+            return;
         }
+
+        // The prefix takes several bytes, so the body has to move.
+        let mut prefix = Self { bytes: Vec::new() };
+        prefix.length(length);
+        drop(self.bytes.splice(prefix_offset..start, prefix.bytes));
     }
 
+    /// Writes the head of a variant: its index, and in the lowest bit whether a body follows.
     #[inline]
     fn variant(&mut self, index: u32, has_body: bool) {
         self.number(u128::from(index) << 1 | u128::from(has_body));
     }
 
+    /// Begins a list, map or tuple, whose elements simply follow each other.
     #[inline]
-    fn parts(&mut self, has_length: bool) -> PartWriter<'_> {
-        let start = has_length.then(|| self.begin_body());
-        PartWriter { writer: self, start }
+    fn plain_parts(&mut self) -> PartWriter<'_> {
+        PartWriter { writer: self, start: None }
+    }
+
+    /// Begins a struct or variant. Its length in bytes comes first, so that an older version can
+    /// skip the fields that it does not know.
+    #[inline]
+    fn prefixed_parts(&mut self) -> PartWriter<'_> {
+        let start = self.begin_body();
+        PartWriter { writer: self, start: Some(start) }
     }
 }
 
@@ -196,6 +210,7 @@ impl<'a> ser::Serializer for &'a mut WireWriter {
     }
 
     fn serialize_unit(self) -> WriteResult {
+        // The reader relies on every element of a list taking at least one byte.
         self.serialize_u8(0)
     }
 
@@ -225,6 +240,7 @@ impl<'a> ser::Serializer for &'a mut WireWriter {
         value: &T,
     ) -> WriteResult {
         self.variant(index, true);
+
         let start = self.begin_body();
         value.serialize(&mut *self)?;
         self.end_body(start);
@@ -234,12 +250,12 @@ impl<'a> ser::Serializer for &'a mut WireWriter {
     #[inline]
     fn serialize_seq(self, length: Option<usize>) -> Result<PartWriter<'a>, FormatError> {
         self.length(length.ok_or(FormatError::Length)?);
-        Ok(self.parts(false))
+        Ok(self.plain_parts())
     }
 
     #[inline]
     fn serialize_tuple(self, _: usize) -> Result<PartWriter<'a>, FormatError> {
-        Ok(self.parts(false))
+        Ok(self.plain_parts())
     }
 
     fn serialize_tuple_struct(
@@ -247,7 +263,7 @@ impl<'a> ser::Serializer for &'a mut WireWriter {
         _: &'static str,
         _: usize,
     ) -> Result<PartWriter<'a>, FormatError> {
-        Ok(self.parts(false))
+        Ok(self.plain_parts())
     }
 
     #[inline]
@@ -259,7 +275,7 @@ impl<'a> ser::Serializer for &'a mut WireWriter {
         _: usize,
     ) -> Result<PartWriter<'a>, FormatError> {
         self.variant(index, true);
-        Ok(self.parts(true))
+        Ok(self.prefixed_parts())
     }
 
     fn serialize_map(self, length: Option<usize>) -> Result<PartWriter<'a>, FormatError> {
@@ -268,7 +284,7 @@ impl<'a> ser::Serializer for &'a mut WireWriter {
 
     #[inline]
     fn serialize_struct(self, _: &'static str, _: usize) -> Result<PartWriter<'a>, FormatError> {
-        Ok(self.parts(true))
+        Ok(self.prefixed_parts())
     }
 
     #[inline]

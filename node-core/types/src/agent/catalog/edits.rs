@@ -1,7 +1,10 @@
 //! Changes to the original folders of a stack that has continued without them.
 //!
-//! Such changes branch off right before the version of the folder. As a child of that version, they
-//! would pass for the newest data of a stack that has been idle since.
+//! On its home computer, a stack keeps its data in the *original* folders and volumes that its
+//! compose file names. A person can still edit these while the stack runs on another computer.
+//! Such edits are recorded as a conflict, which branches off right before the version of the
+//! folder. As a child of that version, they would be mistaken for the newest data of a stack that
+//! has been idle since.
 
 use serde::{Deserialize, Serialize};
 
@@ -46,17 +49,23 @@ impl AgentSpec {
     #[must_use]
     pub fn home_of_data(&self) -> Option<NodeId> {
         let Runtime::Project(project) = &self.runtime else { return None };
-        let home = project.home.filter(|_| self.data.is_some())?;
+        let (Some(home), Some(_)) = (project.home, &self.data) else { return None };
 
         let is_adopted = project.services.values().any(|service| service.adopted.is_some());
-        let is_original = |source: &str| {
+        for root in project.data_roots() {
+            let is_path = root.source.starts_with('/');
             // A plan examines only those volumes that the engine has already.
-            let record = project.mounts.get(source);
-            is_adopted
-                || source.starts_with('/')
-                || record.is_some_and(|record| record.reason != MountReason::Unexamined)
-        };
-        project.data_roots().iter().any(|root| is_original(root.source)).then_some(home)
+            let existed_before = project
+                .mounts
+                .get(root.source)
+                .is_some_and(|record| record.reason != MountReason::Unexamined);
+
+            if is_adopted || is_path || existed_before {
+                return Some(home);
+            }
+        }
+
+        None
     }
 }
 
@@ -65,44 +74,52 @@ impl Catalog {
     /// of the folder were set aside as edits.
     #[must_use]
     pub fn is_folder_outdated(&self) -> bool {
+        let (Some(folder), Some(latest)) = (&self.folder, &self.holder) else { return false };
+        if latest.set != folder.holder.set {
+            return false;
+        }
+
+        let has_successor = latest.term > folder.holder.term;
         let is_edited = self.folder_snapshot().is_some_and(|own| own.precedence.edits.is_some());
-        self.folder.as_ref().zip(self.holder.as_ref()).is_some_and(|(folder, latest)| {
-            latest.set == folder.holder.set
-                && (latest.term > folder.holder.term || is_edited && !folder.is_open())
-        })
+        has_successor || (is_edited && !folder.is_open())
     }
 
     /// Records changes that a person may have made to original folders, as a conflict if those are
     /// [outdated](Self::is_folder_outdated). `crash` is set if an instance has left them open.
     pub fn capture_edits(&mut self, capture: &Capture, crash: Option<CrashWindow>) {
         let capture = Capture { cause: SnapshotCause::Stopped, ..*capture };
-        let Some(parent) = self.folder_snapshot().filter(|_| self.is_folder_outdated()) else {
-            return self.capture(&capture);
+        let parent = match self.folder_snapshot() {
+            Some(parent) if self.is_folder_outdated() => parent,
+            _ => return self.capture(&capture),
         };
 
-        let is_sent = self.snapshots.iter().any(|later| {
+        // Earlier edits are continued, unless the agent's own history includes them by now.
+        let is_merged = self.snapshots.iter().any(|later| {
             later.precedence.edits.is_none() && later.version.descends_from(&parent.version)
         });
-        let first = OutsideEdits { before: parent.files, crash, is_undone: false };
-        let mut edits = parent.precedence.edits.filter(|_| !is_sent).unwrap_or(first);
+        let mut edits = match parent.precedence.edits {
+            Some(earlier) if !is_merged => earlier,
+            _ => OutsideEdits { before: parent.files, crash, is_undone: false },
+        };
         edits.is_undone = capture.files.digest == edits.before.digest
             && capture.files.digest != parent.files.digest;
+
         self.capture_conflict(&capture, edits);
     }
 
-    /// Records the files of the folder as a conflict that yields, and about which a person decides.
+    /// Records the files of the folder as the losing side of a conflict, for a person to decide.
     /// Does nothing if the folder has no snapshot.
     pub fn capture_conflict(&mut self, capture: &Capture, edits: OutsideEdits) {
-        let Some((mut folder, parent)) = self.folder.clone().zip(self.folder_snapshot().cloned())
-        else {
-            return;
-        };
+        let Some(mut folder) = self.folder.clone() else { return };
+        let Some(parent) = self.folder_snapshot().cloned() else { return };
 
+        // The first edit starts a branch under a new writer; later edits extend that branch.
         let mut base = parent.version.clone();
         if parent.precedence.edits.is_none() {
             base = base.up_to(base.position().saturating_sub(1));
             self.last_change = None;
         }
+
         folder.version = self.add_child(&base, Some(&parent), &folder.holder, capture);
         if let Some(snapshot) = self.snapshots.last_mut() {
             snapshot.precedence = SideRecord { edits: Some(edits), ..SideRecord::default() };
@@ -115,13 +132,16 @@ impl Catalog {
         folder.amendment = Amendment::default();
         folder.is_behind = false;
         folder.has_edits = true;
+
         self.folder = Some(folder);
         self.prune();
     }
 
     /// Permits replacing the files of an edited folder, provided that it still equals `version`.
     pub fn release_edits(&mut self, version: &Version) {
-        if let Some(folder) = self.folder.as_mut().filter(|folder| folder.version == *version) {
+        if let Some(folder) = &mut self.folder
+            && folder.version == *version
+        {
             folder.has_edits = false;
         }
     }

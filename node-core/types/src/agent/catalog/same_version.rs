@@ -1,4 +1,7 @@
 //! Snapshots that leave the version of their folder as it is, and so never cause a conflict.
+//!
+//! There are two kinds: the snapshot of a folder that has never had a file, and an *amendment*, in
+//! which only the owners, times or extended attributes of files have changed.
 
 use super::{Capture, Catalog, FolderState};
 use crate::agent::{Amendment, Change, DataSnapshot, SideRecord, SnapshotCause};
@@ -49,24 +52,34 @@ impl Catalog {
         });
     }
 
-    /// Keeps only the first and the last snapshot of each version, and that of the folder. A program
-    /// that keeps touching a file would otherwise crowd out the history.
+    /// Keeps only the first and the last snapshot of each version, and the snapshot of the folder.
+    /// A program that keeps touching a file would otherwise crowd out the history.
     pub(super) fn drop_outdated_amendments(&mut self) {
-        // Amendments inherit a label, so the first one has the access rights from before the update.
-        let is_before_update = |snapshot: &DataSnapshot| {
-            let label = snapshot.before_update;
-            label.is_some()
-                && self.snapshots.iter().find(|first| first.before_update == label)
-                    == Some(snapshot)
-        };
-        let is_outdated = |snapshot: &&DataSnapshot| {
-            snapshot.amendment != Amendment::default()
-                && self.snapshot(&snapshot.version) != Some(*snapshot)
-                && !is_before_update(snapshot)
-                && self.folder_snapshot() != Some(*snapshot)
-        };
-        let ids: Vec<_> = self.snapshots.iter().filter(is_outdated).map(DataSnapshot::id).collect();
-        self.snapshots.retain(|snapshot| !ids.contains(&snapshot.id()));
+        let outdated_ids: Vec<_> = self
+            .snapshots
+            .iter()
+            .filter(|snapshot| self.is_outdated_amendment(snapshot))
+            .map(DataSnapshot::id)
+            .collect();
+        self.snapshots.retain(|snapshot| !outdated_ids.contains(&snapshot.id()));
+    }
+
+    fn is_outdated_amendment(&self, snapshot: &DataSnapshot) -> bool {
+        let is_first_of_version = snapshot.amendment == Amendment::default();
+        if is_first_of_version || self.snapshot(&snapshot.version) == Some(snapshot) {
+            return false;
+        }
+
+        // Amendments inherit the label of an update, so only the first snapshot with that label has
+        // the access rights from before the update.
+        if let Some(label) = snapshot.before_update {
+            let first = self.snapshots.iter().find(|other| other.before_update == Some(label));
+            if first == Some(snapshot) {
+                return false;
+            }
+        }
+
+        self.folder_snapshot() != Some(snapshot)
     }
 
     /// Inserts a snapshot before its amendments and descendants.

@@ -1,4 +1,8 @@
 //! Snapshots from before updates and restores, by which a person undoes them.
+//!
+//! The last snapshot before an update is the *way back* from that update, and carries a
+//! [`BeforeUpdate`] label. Ways back, and the snapshots around a restore or a put, are exempt from
+//! the thinning of the history for a week.
 
 use std::{
     cmp::{Reverse, max_by_key},
@@ -20,8 +24,8 @@ const MAX_RESTORES: usize = 32;
 /// Number of snapshots that stay for further restores: about twice a full history.
 const MAX_SOURCES: usize = 100;
 
-/// Label of the snapshot that versions of a specification left to an update. It names several
-/// versions if the data did not change between their updates.
+/// Label of the last snapshot before an update, which names the version of the specification that
+/// ran until then. It names several versions if the data did not change between their updates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct BeforeUpdate {
     /// Number of the first version.
@@ -45,6 +49,7 @@ impl BeforeUpdate {
         (self.first..=self.last).contains(&number)
     }
 
+    /// Returns a label that covers the versions of both labels.
     fn merged(self, other: Self) -> Self {
         Self {
             first: self.first.min(other.first),
@@ -65,42 +70,59 @@ impl Catalog {
     /// lacks its files or its label.
     #[must_use]
     pub fn lacks_way_back(&self, snapshot: &DataSnapshot) -> bool {
+        if !self.is_way_back(snapshot) {
+            return false;
+        }
+
         let own_label = self.snapshot(&snapshot.version).and_then(|own| own.before_update);
-        let labels = own_label.zip(snapshot.before_update);
-        self.is_way_back(snapshot)
-            && labels.is_none_or(|(own, other)| own.merged(other) != own)
-            && self.snapshots.iter().any(|later| later.version.descends_from(&snapshot.version))
+        if let (Some(own), Some(offered)) = (own_label, snapshot.before_update)
+            && own.merged(offered) == own
+        {
+            return false;
+        }
+
+        self.snapshots.iter().any(|later| later.version.descends_from(&snapshot.version))
     }
 
     /// Adds a label to the snapshot with this version, if both exist.
     pub(super) fn label(&mut self, version: &Version, label: Option<BeforeUpdate>) {
         let snapshot = self.snapshots.iter_mut().rfind(|snapshot| snapshot.version == *version);
-        if let Some((snapshot, label)) = snapshot.zip(label) {
-            snapshot.before_update = Some(snapshot.before_update.unwrap_or(label).merged(label));
-        }
+        let (Some(snapshot), Some(label)) = (snapshot, label) else { return };
+
+        snapshot.before_update = match snapshot.before_update {
+            Some(existing) => Some(existing.merged(label)),
+            None => Some(label),
+        };
     }
 
     /// Keeps the present history for a week, because a person who has restored one file often wants
     /// further ones, from the same snapshot or from those around it.
     pub(super) fn keep_sources(&mut self, now: Wall) {
         self.restore_sources.retain(|(_, at)| now.since(*at) <= BeforeUpdate::RETENTION);
+
         for id in self.snapshots.iter().map(DataSnapshot::id) {
             if self.restore_sources.iter().all(|(kept, _)| *kept != id) {
                 self.restore_sources.push((id, now));
             }
         }
+
         self.restore_sources.truncate(MAX_SOURCES);
     }
 
-    /// Returns the snapshots from which the restores of the last week could take their files, and
-    /// those that restores and puts replaced. Of a long series, the first of each hour stays.
+    /// Returns the snapshots that were available to the restores of the last week, and the
+    /// snapshots right before and after each restore or put. In a long series of these, only the
+    /// latest and the first of each hour count.
     pub(super) fn ids_around_restores(&self) -> Vec<SnapshotId> {
         let Some(latest) = self.snapshots.last() else { return Vec::new() };
         let is_recent = |at: Wall| latest.taken.since(at) <= BeforeUpdate::RETENTION;
         let mut ids = Vec::new();
 
-        let sources = self.restore_sources.iter().filter(|(_, at)| is_recent(*at));
-        ids.extend(sources.map(|(id, _)| *id));
+        for &(id, restored_at) in &self.restore_sources {
+            if is_recent(restored_at) {
+                ids.push(id);
+            }
+        }
+
         // The stop for a restore adds a snapshot, which must not displace the source.
         if self.replacement.and_then(ReplacementStage::prepared_tree).is_some() {
             ids.extend(self.snapshots.iter().take(MAX_SOURCES).map(DataSnapshot::id));
@@ -117,12 +139,16 @@ impl Catalog {
             ids.push(result.id());
             ids.extend(result.parent);
         }
+
         ids
     }
 
-    /// The latest snapshot measures the age, so the passing of time alone ends no retention.
+    /// Returns `true` if `snapshot` precedes an update of the last week. The age is measured up to
+    /// the latest snapshot, so the passing of time alone ends no retention.
     fn is_way_back(&self, snapshot: &DataSnapshot) -> bool {
-        let ends = snapshot.before_update.zip(self.snapshots.last());
-        ends.is_some_and(|(label, latest)| latest.taken.since(label.at) <= BeforeUpdate::RETENTION)
+        let Some(label) = snapshot.before_update else { return false };
+        let Some(latest) = self.snapshots.last() else { return false };
+
+        latest.taken.since(label.at) <= BeforeUpdate::RETENTION
     }
 }

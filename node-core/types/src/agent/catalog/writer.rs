@@ -1,4 +1,7 @@
-//! Writer of the snapshots of a node, which ends whenever the node may have gone back in time.
+//! Choice of the writer under which a node records its snapshots.
+//!
+//! A *writer* is a random number that stands for one unbranched line of snapshots in a version
+//! vector. The node therefore takes a new writer whenever it may have gone back in time.
 //!
 //! A virtual machine can be reverted together with its memory, so that the node does not start
 //! again. It then sees its clock jump, or a later snapshot of its own writer on another member.
@@ -28,32 +31,41 @@ impl Catalog {
 
         // The last writer id is reused only if `base` contains its last change. Otherwise the new
         // version vector would claim to contain an abandoned snapshot.
-        let last = self.last_change.filter(|last| base.contains(*last));
-        let change = Change {
-            writer: last.map_or(capture.writer, |last| last.writer),
-            count: base.position().saturating_add(self.work_since(parent, capture)),
+        let writer = match self.last_change {
+            Some(last) if base.contains(last) => last.writer,
+            _ => capture.writer,
         };
-        (self.last_change, self.boot_time) = (Some(change), capture.boot_time);
+        let count = base.position().saturating_add(self.work_since(parent, capture));
+        let change = Change { writer, count };
+
+        self.last_change = Some(change);
+        self.boot_time = capture.boot_time;
         change
     }
 
-    /// Repeats the latest snapshot of this node under a new writer, if `other` has a later change of
-    /// the present writer. That snapshot would otherwise pass for an ancestor of `other`.
+    /// Repeats the latest snapshot of this node under a new writer, if `other` has a later change
+    /// of the present writer. That snapshot would otherwise be mistaken for an ancestor of `other`.
     pub(super) fn branch_if_reverted(&mut self, other: &Version) {
-        let is_overtaken = |last: &mut Change| {
-            other.contains(Change { count: last.count.saturating_add(1), ..*last })
-        };
-        let Some(last) = self.last_change.take_if(is_overtaken) else { return };
+        let Some(last) = self.last_change else { return };
+        let next_count = last.count.saturating_add(1);
+        if !other.contains(Change { writer: last.writer, count: next_count }) {
+            return;
+        }
+
+        self.last_change = None;
         let Some(own) = self.snapshots.iter().rfind(|own| own.change == last).cloned() else {
             return;
         };
 
-        // The files tell apart two reverts to the same state.
-        let files = own.files.content.0.first_chunk().copied().unwrap_or_default();
-        let writer = u64::from_be_bytes(own.id().0) ^ u64::from_be_bytes(files);
-        let change = Change { writer, count: last.count.saturating_add(1) };
+        // The new writer also depends on the files, so that two reverts to the same state differ.
+        let files_hash = own.files.content.0.first_chunk().copied().unwrap_or_default();
+        let writer = u64::from_be_bytes(own.id().0) ^ u64::from_be_bytes(files_hash);
+        let change = Change { writer, count: next_count };
         let version = own.version.with(change);
-        if let Some(folder) = self.folder.as_mut().filter(|folder| folder.version == own.version) {
+
+        if let Some(folder) = &mut self.folder
+            && folder.version == own.version
+        {
             folder.version = version.clone();
             folder.amendment = Amendment::default();
             folder.confirmation = Confirmation::Provisional;
@@ -75,11 +87,13 @@ impl Catalog {
     fn work_since(&self, parent: Option<&DataSnapshot>, capture: &Capture) -> u64 {
         use SnapshotCause::{Killed, Running, Stopped};
 
-        let is_same_run = |parent: &&DataSnapshot| {
-            Some(parent.change) == self.last_change
-                && matches!(capture.cause, Running | Stopped | Killed)
-        };
-        let elapsed = parent.filter(is_same_run).map(|parent| capture.taken.since(parent.taken));
-        elapsed.unwrap_or_default().as_secs().clamp(1, Self::MAX_WORK_STEP_S)
+        let Some(parent) = parent else { return 1 };
+        let is_same_run = Some(parent.change) == self.last_change
+            && matches!(capture.cause, Running | Stopped | Killed);
+        if !is_same_run {
+            return 1;
+        }
+
+        capture.taken.since(parent.taken).as_secs().clamp(1, Self::MAX_WORK_STEP_S)
     }
 }

@@ -1,4 +1,7 @@
 //! Names of images and registries, as Docker reads them.
+//!
+//! A name has the form `[REGISTRY/]PATH[:TAG][@DIGEST]`. The registry defaults to Docker Hub, and
+//! the tag to `latest`.
 
 use crate::secret::SecretName;
 
@@ -22,27 +25,36 @@ impl<'a> ImageName<'a> {
     /// Splits a name such as `nas:5000/team/app:2`.
     #[must_use]
     pub fn parse(image: &'a str) -> Self {
-        let (name, digest) =
-            image.split_once('@').map_or((image, None), |(name, digest)| (name, Some(digest)));
-        // A colon before the last slash belongs to the port of a registry.
-        let tagged = name.rsplit_once(':').filter(|(_, tag)| !tag.contains('/'));
-        let (repository, tag) = tagged.unwrap_or((name, "latest"));
+        let (name, digest) = match image.split_once('@') {
+            Some((name, digest)) => (name, Some(digest)),
+            None => (image, None),
+        };
 
-        let is_host = |part: &str| part == "localhost" || part.contains(['.', ':']);
-        let hosted = repository.split_once('/').filter(|(first, _)| is_host(first));
-        let (registry, mut path) = hosted.unwrap_or((Self::DOCKER_HUB, repository));
-        let registry = registry_host(registry);
+        // A colon before the last slash belongs to the port of a registry.
+        let (repository, tag) = match name.rsplit_once(':') {
+            Some((repository, tag)) if !tag.contains('/') => (repository, tag),
+            _ => (name, "latest"),
+        };
+
+        // The first part is a registry only if it looks like a host; `team/app` is on Docker Hub.
+        let (registry, mut path) = match repository.split_once('/') {
+            Some((host, path)) if host == "localhost" || host.contains(['.', ':']) => {
+                (registry_host(host), path)
+            }
+            _ => (Self::DOCKER_HUB, repository),
+        };
         if registry == Self::DOCKER_HUB {
             path = path.strip_prefix("library/").unwrap_or(path);
         }
+
         Self { repository, registry, path, tag, digest }
     }
 
-    /// Returns `true` if both names have the same repository. Docker omits the default registry, and
-    /// Podman adds it.
+    /// Returns `true` if both names have the same repository. Docker omits the default registry,
+    /// and Podman adds it.
     #[must_use]
     pub fn shares_repository(self, other: ImageName<'_>) -> bool {
-        (self.registry, self.path) == (other.registry, other.path)
+        self.registry == other.registry && self.path == other.path
     }
 }
 
@@ -74,7 +86,11 @@ pub fn registry_host(address: &str) -> &str {
 /// `None` if `host` is no host name.
 #[must_use]
 pub fn login_secret(host: &str) -> Option<SecretName> {
+    if host.is_empty() {
+        return None;
+    }
+
     let variable = format!("LOGIN_{}", host.to_ascii_uppercase().replace(['.', '-', ':'], "_"));
-    let variable = variable.get(..SecretName::MAX_LEN).unwrap_or(&variable);
-    SecretName::new(&format!("registry/{variable}")).ok().filter(|_| !host.is_empty())
+    let truncated = variable.get(..SecretName::MAX_LEN).unwrap_or(&variable);
+    SecretName::new(&format!("registry/{truncated}")).ok()
 }

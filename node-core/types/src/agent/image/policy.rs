@@ -1,4 +1,8 @@
 //! Handling of the new images of a project.
+//!
+//! When a registry has a newer image under the tag of a service, Covey can show a notice or install
+//! the image. It installs automatically only if a rollback could restore all data, or if a person
+//! has accepted the exceptions.
 
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
@@ -32,9 +36,9 @@ impl UnprotectedPlace {
     /// Returns the path, name or pattern, as in [`UpdatePolicy::without_rollback`].
     #[must_use]
     pub fn name(&self) -> &str {
-        let (Self::Path(name) | Self::Volume(name) | Self::Excluded(name) | Self::Link(name)) =
-            self;
-        name
+        match self {
+            Self::Path(name) | Self::Volume(name) | Self::Excluded(name) | Self::Link(name) => name,
+        }
     }
 }
 
@@ -46,15 +50,16 @@ impl AgentSpec {
         project.updates.as_ref().map(|policy| policy.mode).unwrap_or_default()
     }
 
-    /// Returns the places that rule out an automatic update: no rollback restores them, and no person
-    /// has accepted that.
+    /// Returns the places that rule out an automatic update: no rollback restores them, and no
+    /// person has accepted that.
     #[must_use]
     pub fn update_obstacles(&self) -> Vec<UnprotectedPlace> {
         let Runtime::Project(project) = &self.runtime else { return Vec::new() };
-        let accepted = || project.updates.iter().flat_map(|policy| &policy.without_rollback);
 
         let mut places = self.unprotected_places();
-        places.retain(|place| accepted().all(|name| name != place.name()));
+        if let Some(policy) = &project.updates {
+            places.retain(|place| policy.without_rollback.iter().all(|name| name != place.name()));
+        }
         places
     }
 }

@@ -1,6 +1,10 @@
 //! Ports that the engine publishes on the computer that runs a project.
+//!
+//! A *binding* is opened by the container engine itself, as under Compose. The other ports of an
+//! agent are opened by the gateway of the node, which must therefore leave the bound numbers alone.
 
 use std::{
+    collections::btree_map,
     fmt,
     net::{IpAddr, Ipv4Addr},
     ops::RangeInclusive,
@@ -44,8 +48,8 @@ impl PortBinding {
     /// Iterates over the ports, as `(number on the computer, target)`.
     pub fn pairs(self) -> impl Iterator<Item = (Option<u16>, u16)> {
         (0..=self.further).map(move |offset| {
-            let shift = |first: u16| first.saturating_add(offset);
-            (self.number.map(shift), shift(self.target))
+            let number = self.number.map(|first| first.saturating_add(offset));
+            (number, self.target.saturating_add(offset))
         })
     }
 
@@ -62,13 +66,13 @@ impl PortBinding {
         self.address.is_none_or(|ip| ip == Ipv4Addr::UNSPECIFIED || ip == Ipv4Addr::LOCALHOST)
     }
 
-    /// Returns `true` if all numbers exist, and none is that of a node.
+    /// Returns `true` if all numbers are from 1 to 65535, and none is reserved for the nodes.
     pub(super) fn is_valid(self) -> bool {
         let fits = |first: u16| first > 0 && first.checked_add(self.further).is_some();
         let mut reserved = Port::RESERVED_FOR_NODES;
-        fits(self.target)
-            && self.number.is_none_or(fits)
-            && !reserved.any(|number| self.takes(number))
+        let takes_reserved_port = reserved.any(|number| self.takes(number));
+
+        fits(self.target) && self.number.is_none_or(fits) && !takes_reserved_port
     }
 
     fn range_from(self, first: u16) -> RangeInclusive<u16> {
@@ -111,18 +115,24 @@ impl Project {
     #[must_use]
     pub fn bound_number(&self, port: &Port) -> Option<u16> {
         let number = port.number.or(port.published)?;
-        let service = self.services.get(self.target_of(&port.name)?.0)?;
-        let mut bindings = service.bindings.iter();
-        bindings.any(|binding| binding.is_on_loopback() && binding.takes(number)).then_some(number)
+        let (service_name, _) = self.target_of(&port.name)?;
+        let service = self.services.get(service_name)?;
+
+        let is_bound = service
+            .bindings
+            .iter()
+            .any(|binding| binding.is_on_loopback() && binding.takes(number));
+        if is_bound { Some(number) } else { None }
     }
 }
 
 impl AgentSpec {
     /// Iterates over the ports that the engine publishes for the agent.
     pub fn bindings(&self) -> impl Iterator<Item = PortBinding> {
-        let project =
-            if let Runtime::Project(project) = &self.runtime { Some(project) } else { None };
-        let services = project.into_iter().flat_map(|project| project.services.values());
+        let services = match &self.runtime {
+            Runtime::Project(project) => project.services.values(),
+            _ => btree_map::Values::default(),
+        };
         services.flat_map(|service| service.bindings.iter().copied())
     }
 
@@ -136,25 +146,38 @@ impl AgentSpec {
     /// Returns the numbers that the engine opens, and that other nodes cannot forward without root.
     #[must_use]
     pub fn privileged_ports(&self) -> Vec<u16> {
-        let numbers = self.ports.iter().filter_map(|port| port.published.or(port.tcp_number()));
-        numbers.filter(|number| *number < 1_024 && self.binds(*number)).collect()
+        self.ports
+            .iter()
+            .filter_map(|port| port.published.or(port.tcp_number()))
+            .filter(|&number| number < 1_024 && self.binds(number))
+            .collect()
     }
 
     /// Returns the requirement for the TCP ports that the agent has at all addresses. A range counts
     /// by its first port.
     pub(crate) fn port_requirement(&self) -> Option<Requirement> {
         let project = self.compose_project()?.compose_name.clone()?;
-        let bindings = self.bindings().filter(|it| it.address.is_none_or(|ip| ip.is_unspecified()));
-        let numbers: Vec<u16> =
-            bindings.filter_map(|it| it.number.filter(|number| it.takes(*number))).collect();
-        (!numbers.is_empty()).then_some(Requirement::Ports { project, numbers })
+
+        let mut numbers = Vec::new();
+        for binding in self.bindings() {
+            let Some(number) = binding.number else { continue };
+            let is_at_all_addresses = binding.address.is_none_or(|ip| ip.is_unspecified());
+            if is_at_all_addresses && binding.takes(number) {
+                numbers.push(number);
+            }
+        }
+
+        if numbers.is_empty() { None } else { Some(Requirement::Ports { project, numbers }) }
     }
 
     /// Returns `true` if both agents may have the port `number`: each has it on a computer of its
     /// own, as two name servers do.
     #[must_use]
     pub fn may_share_port(&self, other: &Self, number: u16) -> bool {
-        let home = |spec: &Self| spec.compose_project()?.home.filter(|_| spec.binds(number));
-        home(self).zip(home(other)).is_some_and(|(own, other)| own != other)
+        let own_home = self.compose_project().and_then(|project| project.home);
+        let other_home = other.compose_project().and_then(|project| project.home);
+        let (Some(own_home), Some(other_home)) = (own_home, other_home) else { return false };
+
+        own_home != other_home && self.binds(number) && other.binds(number)
     }
 }

@@ -1,25 +1,31 @@
 //! Validation of projects.
+//!
+//! [`AgentSpec::check`] applies these rules to every agent that consists of containers. Each
+//! service is checked first, and then the project as a whole. The text of a rule completes the
+//! error message "… needs …".
 
 use std::collections::BTreeSet;
 
 use super::{
-    MountClass, MountRecord, Project, ProjectService, PublishedPort, ServiceCondition, ServiceGpus,
-    ServiceNetwork,
+    MountClass, MountRecord, Project, ProjectService, ServiceCondition, ServiceGpus, ServiceNetwork,
 };
 use crate::{
-    agent::{AgentLimits, AgentSpec, PartitionClass, RestartPolicy, SpecError, image::is_digest},
+    agent::{
+        AgentLimits, AgentSpec, PartitionClass, RestartPolicy, SpecError, image::is_digest,
+        spec::require,
+    },
     secret::SecretName,
 };
 
 /// Maximum number of services. The largest well-known compose file, that of Sentry, has about 70.
 const MAX_SERVICES: usize = 128;
-/// Maximum length of a name in bytes: that of a label in DNS.
+/// Maximum length of a name in bytes, which is the limit of a label in DNS.
 const MAX_NAME_LEN: usize = 63;
 /// Maximum of the times of a health check, in milliseconds: a day.
 const MAX_CHECK_MS: u64 = 86_400_000;
 
-/// Rule of a service: `true` if it is met, and the requirement.
-type Rule = (bool, &'static str);
+/// Result of checking a service. The error states what the service needs.
+type ServiceResult = Result<(), &'static str>;
 
 impl Project {
     /// Validates the project, and the parts of its specification that refer to it.
@@ -28,95 +34,116 @@ impl Project {
     ///
     /// Returns the first violated rule.
     pub fn check(&self, spec: &AgentSpec) -> Result<(), SpecError> {
-        let links = || self.services.values().flat_map(|service| &service.ports);
-        let is_linked_once = |name: &str| links().filter(|link| link.name == name).count() == 1;
-        let containers: BTreeSet<String> =
-            self.services.keys().map(|name| self.container_name("prefix", name)).collect();
         for (name, service) in &self.services {
-            let rules = value_rules(name, service).into_iter();
-            let mut rules = rules.chain(limit_rules(service)).chain(self.link_rules(service, spec));
-            if let Some((_, needs)) = rules.find(|(is_met, _)| !is_met) {
-                return Err(SpecError::Service { service: name.clone(), needs });
-            }
+            self.check_service(name, service, spec)
+                .map_err(|needs| SpecError::Service { service: name.clone(), needs })?;
+
             if let Some(volume) = service.volumes.iter().find(|volume| !is_volume(volume)) {
                 return Err(SpecError::Volume { volume: volume.clone() });
             }
         }
 
-        // A standalone service can replace its volumes by links, which only a new instance checks.
-        let never_restarts =
-            self.services.values().all(|service| service.restart == RestartPolicy::Temporary);
-        let rules = [
-            (
-                spec.class != PartitionClass::Exclusive,
-                "class exclusive",
-                "a program: a container engine may end a container later than its lease",
-            ),
-            ((1..=MAX_SERVICES).contains(&self.services.len()), "a stack", "1 to 128 services"),
-            (
-                !self.standalone || self.services.len() == 1 && never_restarts,
-                "a standalone project",
-                "exactly one service, with \"restart\": \"temporary\": the agent restarts it",
-            ),
-            (
-                self.stages().iter().map(Vec::len).sum::<usize>() == self.services.len(),
-                "a stack",
-                "services that do not depend on each other in a circle",
-            ),
-            (
-                spec.ports.iter().all(|port| is_linked_once(&port.name)),
-                "each port of a stack",
-                "exactly one service that lists it in its ports",
-            ),
-            (
-                containers.len() == self.services.len() && containers.iter().all(|it| is_name(it)),
-                "each container",
-                "a different name of letters, digits, `.`, `_` and `-`",
-            ),
-            (
-                self.secrets() == spec.secrets.iter().collect::<BTreeSet<_>>(),
-                "secrets",
-                "exactly the secrets that the services list",
-            ),
-            (
-                self.mounts.iter().all(|(source, record)| self.is_valid_record(source, record)),
-                "each entry of mounts",
-                "a volume name, or a path without `..` and, for the class data, a home computer",
-            ),
-            (
-                spec.data.is_some() || self.data_roots().is_empty(),
-                "a stack with named volumes",
-                "a data folder (data), which holds them",
-            ),
-        ];
-        let violated =
-            rules.into_iter().chain(self.network_rules(spec)).find(|(is_met, ..)| !is_met);
-        violated.map_or(Ok(()), |(_, field, needs)| Err(SpecError::Needs { field, needs }))
+        require(
+            spec.class != PartitionClass::Exclusive,
+            "class exclusive",
+            "a program: a container engine may end a container later than its lease",
+        )?;
+        self.check_structure(spec)?;
+        self.check_secrets_and_mounts(spec)?;
+        self.check_compose_names(spec)
     }
 
-    /// Returns the rules for names and networks, each with its field.
-    fn network_rules(&self, spec: &AgentSpec) -> [(bool, &'static str, &'static str); 3] {
-        let has_ports = self.services.values().any(|service| !service.bindings.is_empty());
-        let has_names = self.services.values().any(|service| service.container_name.is_some());
-        let is_unique =
-            |name: &String| is_name(name) && !self.standalone && spec.replica_count() == 1;
-        [
-            (
-                self.compose_name.is_some() || !has_ports && !has_names,
-                "a service with bindings or a container_name",
-                "a stack with a compose_name, and without replicas",
-            ),
-            (
-                self.compose_name.as_ref().is_none_or(is_unique),
+    /// Checks that the services fit together, and that each port leads to one of them.
+    fn check_structure(&self, spec: &AgentSpec) -> Result<(), SpecError> {
+        let service_count = self.services.len();
+        require((1..=MAX_SERVICES).contains(&service_count), "a stack", "1 to 128 services")?;
+
+        // A standalone service must not restart by itself, because it can replace its volumes by
+        // links, and only a new instance checks for that.
+        if self.standalone {
+            let never_restarts =
+                self.services.values().all(|service| service.restart == RestartPolicy::Temporary);
+            require(
+                service_count == 1 && never_restarts,
+                "a standalone project",
+                "exactly one service, with \"restart\": \"temporary\": the agent restarts it",
+            )?;
+        }
+
+        // Services that wait for each other are in no stage.
+        let staged_count: usize = self.stages().iter().map(Vec::len).sum();
+        require(
+            staged_count == service_count,
+            "a stack",
+            "services that do not depend on each other in a circle",
+        )?;
+
+        for port in &spec.ports {
+            let link_count = self
+                .services
+                .values()
+                .flat_map(|service| &service.ports)
+                .filter(|link| link.name == port.name)
+                .count();
+            require(
+                link_count == 1,
+                "each port of a stack",
+                "exactly one service that lists it in its ports",
+            )?;
+        }
+
+        let containers: BTreeSet<String> =
+            self.services.keys().map(|name| self.container_name("prefix", name)).collect();
+        require(
+            containers.len() == service_count && containers.iter().all(|name| is_name(name)),
+            "each container",
+            "a different name of letters, digits, `.`, `_` and `-`",
+        )
+    }
+
+    fn check_secrets_and_mounts(&self, spec: &AgentSpec) -> Result<(), SpecError> {
+        require(
+            self.secrets() == spec.secrets.iter().collect::<BTreeSet<_>>(),
+            "secrets",
+            "exactly the secrets that the services list",
+        )?;
+        require(
+            self.mounts.iter().all(|(source, record)| self.is_valid_record(source, record)),
+            "each entry of mounts",
+            "a volume name, or a path without `..` and, for the class data, a home computer",
+        )?;
+        require(
+            spec.data.is_some() || self.data_roots().is_empty(),
+            "a stack with named volumes",
+            "a data folder (data), which holds them",
+        )
+    }
+
+    /// Checks the names that the project chooses in the engine. Fixed names and ports exist only
+    /// once on a computer, so they rule out replicas.
+    fn check_compose_names(&self, spec: &AgentSpec) -> Result<(), SpecError> {
+        if let Some(name) = &self.compose_name {
+            require(
+                is_name(name) && !self.standalone && spec.replica_count() == 1,
                 "compose_name",
                 "letters, digits, `.`, `_` and `-`, and a stack without replicas",
-            ),
-            (
-                self.used_networks().keys().all(|key| is_name(&self.network_name("prefix", key))),
-                "each network",
-                "a name of letters, digits, `.`, `_` and `-`",
-            ),
-        ]
+            )?;
+        } else {
+            let has_ports = self.services.values().any(|service| !service.bindings.is_empty());
+            let has_names = self.services.values().any(|service| service.container_name.is_some());
+            let is_single_container = self.standalone && spec.replica_count() == 1;
+            require(
+                (!has_ports || is_single_container) && !has_names,
+                "a service with bindings or a container_name",
+                "a stack with a compose_name, and without replicas",
+            )?;
+        }
+
+        require(
+            self.used_networks().keys().all(|key| is_name(&self.network_name("prefix", key))),
+            "each network",
+            "a name of letters, digits, `.`, `_` and `-`",
+        )
     }
 
     fn is_valid_record(&self, source: &str, record: &MountRecord) -> bool {
@@ -130,133 +157,170 @@ impl Project {
         is_plain && has_home && record.volume.is_none()
     }
 
-    /// Returns the rules for the references of a service to other services, and to ports.
-    fn link_rules(&self, service: &ProjectService, spec: &AgentSpec) -> [Rule; 7] {
-        let port = |name: &str| spec.ports.iter().find(|port| port.name == name);
-        let has_own_network = service.network == ServiceNetwork::Project;
-        let is_on_host = service.network == ServiceNetwork::Host;
-        let has_target =
-            |link: &PublishedPort| link.target.map_or(self.standalone, |number| number > 0);
-        let can_meet = |(name, condition): (&str, ServiceCondition)| {
+    fn check_service(
+        &self,
+        name: &str,
+        service: &ProjectService,
+        spec: &AgentSpec,
+    ) -> ServiceResult {
+        check_texts(name, service)?;
+        check_numbers(service)?;
+        self.check_dependencies(service)?;
+        self.check_service_ports(service, spec)?;
+        check_network_mode(service)
+    }
+
+    fn check_dependencies(&self, service: &ProjectService) -> ServiceResult {
+        if !service.prerequisites().all(|(name, _)| self.services.contains_key(name)) {
+            return Err("dependencies that are services of the stack");
+        }
+
+        let waits_forever = service.prerequisites().any(|(name, condition)| {
             let restart = self.services.get(name).map(|other| other.restart);
-            condition != ServiceCondition::Completed || restart != Some(RestartPolicy::Permanent)
-        };
-        [
-            (
-                service.prerequisites().all(|(name, _)| self.services.contains_key(name)),
-                "dependencies that are services of the stack",
-            ),
-            (
-                service.prerequisites().all(can_meet),
+            condition == ServiceCondition::Completed && restart == Some(RestartPolicy::Permanent)
+        });
+        if waits_forever {
+            return Err(
                 "a service that ends, if it waits for its completion: the other always restarts",
-            ),
-            (
-                service.ports.iter().all(|link| has_target(link) && port(&link.name).is_some()),
-                "ports that the specification lists, each with a target above 0",
-            ),
-            (
-                service.network.publishes_ports() || is_on_host || service.ports.is_empty(),
-                "the network of the stack or of the computer for its ports",
-            ),
-            (
-                !is_on_host
-                    || service.ports.iter().all(|link| {
-                        port(&link.name)
-                            .is_some_and(|port| link.target.is_none() || port.number == link.target)
-                    }),
-                "ports whose number is their target, in the network of the computer",
-            ),
-            (
-                (has_own_network || service.networks.is_empty())
-                    && (service.network.publishes_ports() || service.bindings.is_empty()),
-                "a network of its own for networks and bindings",
-            ),
-            (
-                service.network.owner().is_none()
-                    || service.extra_hosts.is_empty()
-                        && service.dns.is_empty()
-                        && service.hostname.is_none(),
-                "a network of its own for hostname, extra_hosts and dns",
-            ),
-        ]
+            );
+        }
+
+        Ok(())
+    }
+
+    /// Checks the links from the ports of the agent to `service`.
+    fn check_service_ports(&self, service: &ProjectService, spec: &AgentSpec) -> ServiceResult {
+        let find_port = |name: &str| spec.ports.iter().find(|port| port.name == name);
+
+        for link in &service.ports {
+            // A standalone service needs no target, because it gets the number in `PORT`.
+            let has_target = link.target.map_or(self.standalone, |number| number > 0);
+            if !has_target || find_port(&link.name).is_none() {
+                return Err("ports that the specification lists, each with a target above 0");
+            }
+        }
+
+        if service.network == ServiceNetwork::Host {
+            // In the network of the computer, the engine cannot map one number to another.
+            for link in &service.ports {
+                let number = find_port(&link.name).and_then(|port| port.number);
+                if link.target.is_some() && link.target != number {
+                    return Err(
+                        "ports whose number is their target, in the network of the computer",
+                    );
+                }
+            }
+        } else if !service.ports.is_empty() && !service.network.publishes_ports() {
+            return Err("the network of the stack or of the computer for its ports");
+        }
+
+        Ok(())
     }
 }
 
-/// Returns the rules for the texts of a service.
-fn value_rules(name: &str, service: &ProjectService) -> [Rule; 9] {
-    let variables: BTreeSet<&str> = service.secrets.iter().map(SecretName::variable).collect();
-    let is_test = match service.health.test.split_first() {
-        None => true,
-        Some((form, words)) => {
-            matches!((form.as_str(), words.len()), ("NONE", 0) | ("CMD-SHELL", 1) | ("CMD", 1..))
-        }
-    };
-    let is_device = |device: &String| device.starts_with('/') || device.contains('=');
-    [
-        (
-            name.len() <= MAX_NAME_LEN && is_name(name) && service.joined_containers().all(is_name),
-            "names of letters, digits, `.`, `_` and `-`, its own of at most 63",
-        ),
-        (is_image(&service.image), "the name of an image, such as postgres:16"),
-        (
-            service.digest.iter().chain(&service.image_id).all(|hash| is_digest(hash)),
-            "a digest of sha256: and 64 hexadecimal digits",
-        ),
-        (
-            variables.len() == service.secrets.len()
-                && !variables.iter().any(|variable| service.env.contains_key(*variable)),
-            "a different variable for each secret, which env does not set",
-        ),
-        (
-            service.folder.iter().chain(&service.tmpfs).all(|path| path.starts_with('/')),
-            "absolute paths as folder and tmpfs",
-        ),
-        (service.extra_hosts.iter().all(|host| host.contains(':')), "extra_hosts as NAME:ADDRESS"),
-        (is_test, "a health test that begins with CMD, CMD-SHELL or NONE"),
-        (
-            !service.labels.keys().any(|label| label.starts_with("covey.")),
-            "labels that do not begin with `covey.`",
-        ),
-        (
-            service.privileges.devices.iter().all(is_device),
-            "devices such as /dev/dri or nvidia.com/gpu=all",
-        ),
-    ]
+/// Checks that a service has only the network options that its network mode supports.
+fn check_network_mode(service: &ProjectService) -> ServiceResult {
+    let networks_fit = service.networks.is_empty() || service.network == ServiceNetwork::Project;
+    let bindings_fit = service.bindings.is_empty() || service.network.publishes_ports();
+    if !networks_fit || !bindings_fit {
+        return Err("a network of its own for networks and bindings");
+    }
+
+    let has_name_options =
+        !service.extra_hosts.is_empty() || !service.dns.is_empty() || service.hostname.is_some();
+    if has_name_options && service.network.owner().is_some() {
+        return Err("a network of its own for hostname, extra_hosts and dns");
+    }
+
+    Ok(())
 }
 
-/// Returns the rules for the numbers of a service.
-fn limit_rules(service: &ProjectService) -> [Rule; 7] {
+/// Checks the form of the names, paths and other texts of a service.
+fn check_texts(name: &str, service: &ProjectService) -> ServiceResult {
+    if name.len() > MAX_NAME_LEN || !is_name(name) || !service.joined_containers().all(is_name) {
+        return Err("names of letters, digits, `.`, `_` and `-`, its own of at most 63");
+    }
+    if !is_image(&service.image) {
+        return Err("the name of an image, such as postgres:16");
+    }
+    if !service.digest.iter().chain(&service.image_id).all(|hash| is_digest(hash)) {
+        return Err("a digest of sha256: and 64 hexadecimal digits");
+    }
+
+    let variables: BTreeSet<&str> = service.secrets.iter().map(SecretName::variable).collect();
+    let overlaps_env = variables.iter().any(|variable| service.env.contains_key(*variable));
+    if variables.len() != service.secrets.len() || overlaps_env {
+        return Err("a different variable for each secret, which env does not set");
+    }
+
+    if !service.folder.iter().chain(&service.tmpfs).all(|path| path.starts_with('/')) {
+        return Err("absolute paths as folder and tmpfs");
+    }
+    if !service.extra_hosts.iter().all(|host| host.contains(':')) {
+        return Err("extra_hosts as NAME:ADDRESS");
+    }
+    if !is_health_test(&service.health.test) {
+        return Err("a health test that begins with CMD, CMD-SHELL or NONE");
+    }
+    if service.labels.keys().any(|label| label.starts_with("covey.")) {
+        return Err("labels that do not begin with `covey.`");
+    }
+
+    let devices = &service.privileges.devices;
+    if !devices.iter().all(|device| device.starts_with('/') || device.contains('=')) {
+        return Err("devices such as /dev/dri or nvidia.com/gpu=all");
+    }
+
+    Ok(())
+}
+
+/// Checks the limits, times and other numbers of a service.
+fn check_numbers(service: &ProjectService) -> ServiceResult {
+    for size in [service.memory_mib, service.shm_mib] {
+        if size.is_some_and(|mib| !(1..=AgentLimits::MAX_MEMORY_MIB).contains(&mib)) {
+            return Err("memory_mib and shm_mib within 1 to 1048576");
+        }
+    }
+    if service.cpu_millis.is_some_and(|millis| millis < 10) {
+        return Err("cpu_millis of at least 10");
+    }
+    if service.stop_ms.is_some_and(|ms| ms > AgentLimits::MAX_STOP_MS) {
+        return Err("a stop timeout of at most a year");
+    }
+
     let health = &service.health;
-    let mut sizes = [service.memory_mib, service.shm_mib].into_iter().flatten();
-    let mut times = [health.every_ms, health.timeout_ms].into_iter().flatten();
-    let has_gpu = |gpus: &ServiceGpus| match gpus {
+    let has_valid_times = health.every_ms.is_none_or(|ms| (1..=MAX_CHECK_MS).contains(&ms))
+        && health.timeout_ms.is_none_or(|ms| (1..=MAX_CHECK_MS).contains(&ms))
+        && health.start_period_ms.is_none_or(|ms| ms <= MAX_CHECK_MS);
+    if !has_valid_times || health.failures == Some(0) {
+        return Err("a health check with values above 0, and times of at most a day");
+    }
+
+    if !service.bindings.iter().all(|binding| binding.is_valid()) {
+        return Err("ports from 1 to 65535, except the TCP ports 4700 to 4799, which Covey uses");
+    }
+    if !service.has_valid_options() {
+        return Err("options that a compose file can set");
+    }
+    if !service.privileges.gpus.iter().all(has_gpu) {
+        return Err("at least one GPU in gpus");
+    }
+
+    Ok(())
+}
+
+fn has_gpu(gpus: &ServiceGpus) -> bool {
+    match gpus {
         ServiceGpus::All => true,
         ServiceGpus::Count(count) => *count > 0,
         ServiceGpus::Ids(ids) => !ids.is_empty(),
-    };
-    [
-        (
-            sizes.all(|mib| (1..=AgentLimits::MAX_MEMORY_MIB).contains(&mib)),
-            "memory_mib and shm_mib within 1 to 1048576",
-        ),
-        (service.cpu_millis.is_none_or(|millis| millis >= 10), "cpu_millis of at least 10"),
-        (
-            service.stop_ms.is_none_or(|ms| ms <= AgentLimits::MAX_STOP_MS),
-            "a stop timeout of at most a year",
-        ),
-        (
-            times.all(|ms| (1..=MAX_CHECK_MS).contains(&ms))
-                && health.start_period_ms.is_none_or(|ms| ms <= MAX_CHECK_MS)
-                && health.failures != Some(0),
-            "a health check with values above 0, and times of at most a day",
-        ),
-        (
-            service.bindings.iter().all(|binding| binding.is_valid()),
-            "ports from 1 to 65535, except the TCP ports 4700 to 4799, which Covey uses",
-        ),
-        (service.has_valid_options(), "options that a compose file can set"),
-        (service.privileges.gpus.iter().all(has_gpu), "at least one GPU in gpus"),
-    ]
+    }
+}
+
+/// Returns `true` for an empty test, or a form of Compose with the right number of words.
+fn is_health_test(test: &[String]) -> bool {
+    let Some((form, words)) = test.split_first() else { return true };
+    matches!((form.as_str(), words.len()), ("NONE", 0) | ("CMD-SHELL", 1) | ("CMD", 1..))
 }
 
 fn is_name(text: &str) -> bool {
@@ -269,6 +333,7 @@ fn is_image(text: &str) -> bool {
         && text.chars().all(|c| c.is_ascii_alphanumeric() || "._-/:@".contains(c))
 }
 
+/// Returns `true` for a mount of the form `SOURCE:TARGET[:OPTIONS]`.
 fn is_volume(text: &str) -> bool {
     let parts: Vec<&str> = text.split(':').collect();
     let (source, target, options) = match *parts {
@@ -276,6 +341,7 @@ fn is_volume(text: &str) -> bool {
         [source, target, options] => (source, target, options),
         _ => return false,
     };
+
     (is_name(source) || source.starts_with('/'))
         && target.starts_with('/')
         && options.split(',').all(|option| super::Mount::OPTIONS.contains(&option))

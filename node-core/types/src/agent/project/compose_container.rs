@@ -1,4 +1,6 @@
 //! Containers that Compose has created, as their engine describes them.
+//!
+//! Covey reads these descriptions before it adopts a running Compose project as a stack.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -39,7 +41,7 @@ pub enum ComposeState {
     Failing,
     /// The container has ended, or has never started.
     Stopped,
-    /// A release has left the container, which only refers to volumes.
+    /// Covey left the container when it released the stack; it only refers to volumes.
     Placeholder,
 }
 

@@ -50,10 +50,11 @@ impl ProjectDocument {
     /// text is not stored yet.
     #[must_use]
     pub fn revision(&self) -> Option<&str> {
-        self.parts.first()?.variable().strip_prefix(Self::PART_PREFIX)?.split('_').next()
+        let suffix = self.parts.first()?.variable().strip_prefix(Self::PART_PREFIX)?;
+        suffix.split('_').next()
     }
 
-    /// Returns `true` if a secret holds compose text, and is thus none that people manage.
+    /// Returns `true` if a secret holds compose text. Covey manages such secrets, not the user.
     #[must_use]
     pub fn is_part(name: &SecretName) -> bool {
         name.variable().starts_with(Self::PART_PREFIX)

@@ -1,4 +1,7 @@
 //! Settings of a container that pass to the engine, and on which no decision of a node depends.
+//!
+//! [`ProjectService::options`] holds them under their field names in the API of Docker. Only the
+//! fields listed here are accepted, and some of them cost the service its isolation.
 
 use serde_json::Value;
 
@@ -26,8 +29,7 @@ impl ProjectService {
 
     /// Iterates over the options that may give the service access to its computer.
     pub fn privileged_options(&self) -> impl Iterator<Item = (&String, &Value)> {
-        let options = self.options.iter();
-        options.filter(|(field, value)| {
+        self.options.iter().filter(|(field, value)| {
             is_among(PRIVILEGED_FIELDS, field) && !is_harmless(field, value)
         })
     }
@@ -40,6 +42,7 @@ impl ProjectService {
     }
 }
 
+/// Returns `true` if the space-separated list `fields` contains `field`.
 fn is_among(fields: &str, field: &str) -> bool {
     fields.split(' ').any(|known| known == field)
 }
@@ -49,8 +52,11 @@ fn is_harmless(field: &str, value: &Value) -> bool {
     if field == "LogConfig" {
         // The engine reads `type` as `Type`, so a third key could name another driver.
         let has_two_keys = value.as_object().is_some_and(|keys| keys.len() == 2);
-        let driver = value.get("Config").and(value.get("Type")).and_then(Value::as_str);
-        return has_two_keys && matches!(driver, Some("" | "json-file" | "local" | "none"));
+        let has_config = value.get("Config").is_some();
+        let driver = value.get("Type").and_then(Value::as_str);
+        let is_local_driver = matches!(driver, Some("" | "json-file" | "local" | "none"));
+        return has_two_keys && has_config && is_local_driver;
     }
+
     field.ends_with("Mode") && matches!(value.as_str(), Some("private" | "shareable" | "none"))
 }

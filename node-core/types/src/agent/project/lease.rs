@@ -1,4 +1,8 @@
 //! Time for which the containers of a stack run without their node.
+//!
+//! Containers keep running when their node crashes or restarts. If another computer could take the
+//! stack over, they must stop before it does. The node therefore holds a lease, and a *watchdog*, a
+//! process that outlives the node, stops the containers when the lease expires.
 
 use std::time::Duration;
 
@@ -30,8 +34,8 @@ pub struct LeaseTimes {
 }
 
 impl StackLease {
-    /// Additional time for an announced restart. The default lease then lasts a minute, which is the
-    /// default limit of the changes that a takeover may lose.
+    /// Additional time for an announced restart. The default lease then lasts a minute, which is
+    /// the default limit of the changes that a takeover may lose.
     const RESTART_TIME: Duration = Duration::from_secs(40);
     /// Shortest takeover wait. Its lease of ten seconds covers the restart of a crashed service.
     const MIN_WAIT: Duration = Duration::from_secs(15);
@@ -46,8 +50,8 @@ impl StackLease {
         if self == Self::Extended { Self::RESTART_TIME } else { Duration::ZERO }
     }
 
-    /// Returns the times of a stack. An unlimited lease has those of a limited one, which may have
-    /// replaced it at the last moment.
+    /// Returns the times of a stack. An unlimited lease gets the same times as a limited lease,
+    /// because the node may have limited it at the last moment.
     #[must_use]
     pub fn times(self, spec: &AgentSpec) -> LeaseTimes {
         let wait_s = spec.data.clone().unwrap_or_default().takeover_after_s;
@@ -65,8 +69,8 @@ impl StackLease {
 impl AgentSpec {
     /// Returns `true` for a stack, whose containers keep running while their node restarts.
     ///
-    /// A single container ends with its node, like a program. So does a stack that may run only with
-    /// a majority, which only a node can judge.
+    /// A single container ends with its node, like a program. So does a stack that may run only
+    /// with a majority, because only a node can tell whether there is one.
     #[must_use]
     pub fn outlives_node(&self) -> bool {
         matches!(&self.runtime, Runtime::Project(project) if !project.standalone)

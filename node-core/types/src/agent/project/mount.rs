@@ -1,4 +1,4 @@
-//! Mounts of a service.
+//! Mounts of a service, in the short syntax of Compose: `SOURCE:TARGET[:OPTIONS]`.
 
 use crate::agent::{AgentSpec, RuntimeKind};
 
@@ -29,31 +29,43 @@ impl<'a> Mount<'a> {
     #[must_use]
     pub fn parse(text: &'a str) -> Self {
         let mut parts = text.split(':');
-        let mut next = || parts.next().unwrap_or_default();
-        let (source, target, options) = (next(), next(), next());
+        let source = parts.next().unwrap_or_default();
+        let target = parts.next().unwrap_or_default();
+        let options = parts.next().unwrap_or_default();
+
         Self { source, target, is_read_only: options.split(',').any(|option| option == "ro") }
     }
 
-    /// Returns the name for a volume that a compose file or an image gives none, such as
+    /// Returns a name for a volume that its compose file or image leaves unnamed, such as
     /// `db.var.lib.mysql`. Different paths of a service have different names.
     #[must_use]
     pub fn anonymous_name(service: &str, target: &str) -> String {
-        let escape = |byte: u8| match byte {
-            b'0'..=b'9' | b'A'..=b'Z' | b'a'..=b'z' | b'-' => char::from(byte).to_string(),
-            _ => format!("_{byte:02x}"),
-        };
-        let parts = target.split('/').filter(|part| !part.is_empty());
-        let parts: Vec<String> = parts.map(|part| part.bytes().map(escape).collect()).collect();
+        let parts: Vec<String> =
+            target.split('/').filter(|part| !part.is_empty()).map(escape).collect();
         format!("{service}.{}", parts.join("."))
     }
 }
 
+/// Replaces each byte other than a letter, a digit or `-` by `_` and two hexadecimal digits.
+fn escape(text: &str) -> String {
+    let mut escaped = String::new();
+    for byte in text.bytes() {
+        if byte.is_ascii_alphanumeric() || byte == b'-' {
+            escaped.push(char::from(byte));
+        } else {
+            escaped.push_str(&format!("_{byte:02x}"));
+        }
+    }
+    escaped
+}
+
 impl AgentSpec {
-    /// Gives a project without a data folder that of its `previous` version. The folder may hold
-    /// volumes that only the images declare, and that no specification shows.
+    /// Keeps the data folder of the `previous` version of a project, if this version has none. The
+    /// folder may hold volumes that only the images declare, and that no specification shows.
     pub fn inherit_data_folder(&mut self, previous: &Self) {
-        let kinds = [self.runtime.kind(), previous.runtime.kind()];
-        if self.data.is_none() && kinds == [RuntimeKind::Project; 2] {
+        let are_projects = self.runtime.kind() == RuntimeKind::Project
+            && previous.runtime.kind() == RuntimeKind::Project;
+        if are_projects && self.data.is_none() {
             self.data.clone_from(&previous.data);
         }
     }

@@ -1,4 +1,8 @@
 //! Classes of mounts: which files of a stack have snapshots, and which keep it on its computer.
+//!
+//! Before a stack starts, a *plan* examines the source of each mount on the stack's *home*
+//! computer, and stores the result as a [`MountRecord`]. Sources of the class data get a path in
+//! the agent's data folder, and so become part of its snapshots.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -163,6 +167,7 @@ impl Project {
             let root = roots.entry(source).or_insert(DataRoot { source, path, is_read_only: true });
             root.is_read_only &= mount.is_read_only;
         }
+
         roots.into_values().collect()
     }
 
@@ -170,18 +175,29 @@ impl Project {
     /// the rest of the path, which is empty or begins with `/`. Any other source is its own root.
     #[must_use]
     pub fn data_root_of<'a>(&'a self, source: &'a str) -> (&'a str, &'a str) {
-        let record = self.mounts.get(source).filter(|record| record.class == MountClass::Data);
-        let Some(inner) = record.filter(|_| source.starts_with('/')) else { return (source, "") };
-        let path = inner.real_path.as_deref().unwrap_or(source);
+        let inner = match self.mounts.get(source) {
+            Some(record) if record.class == MountClass::Data && source.starts_with('/') => record,
+            _ => return (source, ""),
+        };
+        let inner_path = inner.real_path.as_deref().unwrap_or(source);
 
-        let enclosing = self.mounts.iter().filter_map(|(name, outer)| {
-            let rest = path_within(path, outer.real_path.as_deref().unwrap_or(name))?;
-            let is_root = outer.class == MountClass::Data
+        let mut root = source;
+        let mut longest_rest = "";
+        for (name, outer) in &self.mounts {
+            let outer_path = outer.real_path.as_deref().unwrap_or(name);
+            let Some(rest) = path_within(inner_path, outer_path) else { continue };
+
+            let can_be_root = outer.class == MountClass::Data
                 && outer.disk == inner.disk
                 && self.service_mounts().any(|mount| mount.source == name);
-            is_root.then_some((name.as_str(), rest))
-        });
-        enclosing.max_by_key(|(_, rest)| rest.len()).unwrap_or((source, ""))
+            // The outermost mount leaves the longest rest.
+            if can_be_root && rest.len() >= longest_rest.len() {
+                root = name.as_str();
+                longest_rest = rest;
+            }
+        }
+
+        (root, longest_rest)
     }
 }
 
@@ -219,11 +235,12 @@ impl fmt::Display for MountClass {
     }
 }
 
-/// Returns the rest of `path` if it is `parent` or lies below it; the rest is empty or begins with `/`.
+/// Returns the rest of `path` if it is `parent` or lies below it. The rest is empty or begins with
+/// a slash.
 #[must_use]
 pub fn path_within<'a>(path: &'a str, parent: &str) -> Option<&'a str> {
     let rest = path.strip_prefix(parent.trim_end_matches('/'))?;
-    (rest.is_empty() || rest.starts_with('/')).then_some(rest)
+    if rest.is_empty() || rest.starts_with('/') { Some(rest) } else { None }
 }
 
 /// Returns the name of a bind mount in the data folder, such as `db-1f0c9a2e`. People find their
@@ -231,9 +248,13 @@ pub fn path_within<'a>(path: &'a str, parent: &str) -> Option<&'a str> {
 fn mount_key(source: &str) -> String {
     const MAX_NAME_LEN: usize = 48;
 
-    let name = source.rsplit('/').next().unwrap_or_default().trim_start_matches('.');
-    let portable = |c: char| if c.is_ascii_alphanumeric() || "._-".contains(c) { c } else { '_' };
-    let name: String = name.chars().map(portable).take(MAX_NAME_LEN).collect();
+    let file_name = source.rsplit('/').next().unwrap_or_default().trim_start_matches('.');
+    let name: String = file_name
+        .chars()
+        .map(|c| if c.is_ascii_alphanumeric() || "._-".contains(c) { c } else { '_' })
+        .take(MAX_NAME_LEN)
+        .collect();
     let hash: String = blake3::hash(source.as_bytes()).to_hex().chars().take(8).collect();
+
     format!("{name}-{hash}")
 }

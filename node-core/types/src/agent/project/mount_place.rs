@@ -1,4 +1,8 @@
-//! Consequences of the classes of mounts: for placement, for edits, and in words.
+//! Consequences of the classes of mounts for placement and edits, and their explanation to people.
+//!
+//! The paths and volumes in a compose file refer to one computer, the *home* of the stack, where a
+//! *plan* has examined them. This module tells when a stack has to run at home, and which disks and
+//! network shares a computer needs to run it.
 
 use std::{collections::BTreeMap, fmt};
 
@@ -26,20 +30,22 @@ impl AgentSpec {
         let empty = Project::default();
         let old = match previous.map(|spec| &spec.runtime) {
             Some(Runtime::Project(old)) => old,
-            Some(_) | None => &empty,
+            _ => &empty,
         };
-        Some((
-            old.home_of_mounts().or(new.home_of_mounts())?,
-            new.source_needing_home(old)?.to_owned(),
-        ))
+
+        let home = old.home_of_mounts().or(new.home_of_mounts())?;
+        let source = new.source_needing_home(old)?;
+        Some((home, source.to_owned()))
     }
 }
 
 impl Project {
-    /// Returns the home computer, if a mount has its files on a disk there. Only then is it fixed.
+    /// Returns the home computer, if a mount has its files on a disk there. Without such a mount,
+    /// the home may change freely.
     #[must_use]
     pub fn home_of_mounts(&self) -> Option<NodeId> {
-        self.home.filter(|_| self.mounts.keys().any(|source| self.is_on_home_disk(source)))
+        let uses_home_disk = self.mounts.keys().any(|source| self.is_on_home_disk(source));
+        if uses_home_disk { self.home } else { None }
     }
 
     /// Takes the home and the classes of `previous`, where no plan has decided otherwise.
@@ -49,7 +55,9 @@ impl Project {
         for (source, stored) in &previous.mounts {
             let is_mounted = self.service_mounts().any(|mount| mount.source == source);
             let stated = self.mounts.get(source);
-            if is_mounted && stated.is_none_or(|record| record.reason == MountReason::Unexamined) {
+            let is_undecided = stated.is_none_or(|record| record.reason == MountReason::Unexamined);
+
+            if is_mounted && is_undecided {
                 let record = stored.with_share_of(stated);
                 self.mounts.insert(source.clone(), record);
             }
@@ -60,13 +68,26 @@ impl Project {
     /// there. Such an edit is safe only while that computer has the newest data.
     #[must_use]
     pub fn source_needing_home<'a>(&'a self, previous: &'a Self) -> Option<&'a str> {
-        let (old, new) = (previous.mount_sources(), self.mount_sources());
-        let needs_home = |source: &&str| match (old.contains(source), new.contains(source)) {
-            (true, true) => previous.data_path(source) != self.data_path(source),
-            (true, false) => previous.is_on_home_disk(source) && previous.writes_to(source),
-            (false, _) => self.is_on_home_disk(source),
-        };
-        old.union(&new).copied().find(needs_home)
+        let old_sources = previous.mount_sources();
+        let new_sources = self.mount_sources();
+
+        for &source in old_sources.union(&new_sources) {
+            let is_added = !old_sources.contains(source);
+            let is_removed = !new_sources.contains(source);
+
+            let needs_home = if is_added {
+                self.is_on_home_disk(source)
+            } else if is_removed {
+                previous.is_on_home_disk(source) && previous.writes_to(source)
+            } else {
+                previous.data_path(source) != self.data_path(source)
+            };
+            if needs_home {
+                return Some(source);
+            }
+        }
+
+        None
     }
 
     /// Returns `true` if a plan has found the files of a source on a local disk.
@@ -81,35 +102,39 @@ impl Project {
     /// Returns the disks and shares that must be mounted for the mounts without snapshots.
     #[must_use]
     pub fn mount_requirements(&self) -> Vec<Requirement> {
-        let requirement = |source: &str| {
-            let record = self.mounts.get(source)?;
-            if matches!(record.class, MountClass::Data | MountClass::System) {
-                return None;
-            }
+        self.mount_sources()
+            .into_iter()
+            .filter_map(|source| self.mount_requirement(source))
+            .collect()
+    }
 
-            let (source, address) = (self.engine_source(source).to_owned(), record.share.clone());
-            match address {
-                Some(address) if source.starts_with('/') => {
-                    Some(Requirement::Share { path: source, address })
-                }
-                Some(address) => {
-                    let is_created = record.driver_options.is_some();
-                    Some(Requirement::ShareVolume { name: source, address, is_created })
-                }
-                None => {
-                    let only_on = self.home.filter(|_| record.class == MountClass::StaysHere);
-                    Some(Requirement::Disk { point: record.disk.clone()?, only_on })
-                }
-            }
+    fn mount_requirement(&self, source: &str) -> Option<Requirement> {
+        // Data travels with the stack, and every computer has its own system paths.
+        let record = self.mounts.get(source)?;
+        if matches!(record.class, MountClass::Data | MountClass::System) {
+            return None;
+        }
+
+        let Some(address) = record.share.clone() else {
+            let point = record.disk.clone()?;
+            let only_on = if record.class == MountClass::StaysHere { self.home } else { None };
+            return Some(Requirement::Disk { point, only_on });
         };
-        self.mount_sources().into_iter().filter_map(requirement).collect()
+
+        let engine_source = self.engine_source(source).to_owned();
+        if engine_source.starts_with('/') {
+            Some(Requirement::Share { path: engine_source, address })
+        } else {
+            let is_created = record.driver_options.is_some();
+            Some(Requirement::ShareVolume { name: engine_source, address, is_created })
+        }
     }
 
     /// Returns `true` if a service mounts a source where Compose puts its `secrets`.
     #[must_use]
     pub fn is_secret_file(&self, source: &str) -> bool {
-        let mut mounts = self.service_mounts();
-        mounts.any(|mount| mount.source == source && mount.target.starts_with("/run/secrets/"))
+        self.service_mounts()
+            .any(|mount| mount.source == source && mount.target.starts_with("/run/secrets/"))
     }
 
     /// Returns the reason for the class of a source, as a phrase for people.
@@ -120,6 +145,7 @@ impl Project {
         if class == MountClass::System {
             return system_reason(source).to_owned();
         }
+
         if let Some(share) = &record.share {
             let consequence = match (class, self.writes_to(source)) {
                 (MountClass::NetworkShare, false) => "the stack runs on any computer that has it",
@@ -168,25 +194,38 @@ impl MountRecord {
     /// Returns this record with the share that a compose file states in `driver_opts`, if any.
     #[must_use]
     pub fn with_share_of(&self, stated: Option<&Self>) -> Self {
-        let stated = stated.filter(|stated| stated.share.is_some() && self.share.is_some());
-        let Self { share, driver_options, .. } = stated.unwrap_or(self).clone();
-        Self { share, driver_options, ..self.clone() }
+        let mut record = self.clone();
+        if let Some(stated) = stated
+            && stated.share.is_some()
+            && self.share.is_some()
+        {
+            record.share.clone_from(&stated.share);
+            record.driver_options.clone_from(&stated.driver_options);
+        }
+        record
     }
 
     /// Returns the address of the NFS or SMB share in the `driver_opts` of a volume.
     #[must_use]
     pub fn share_in(options: &BTreeMap<String, String>) -> Option<String> {
         let kind = options.get("type")?.as_str();
-        let device = options.get("device")?.trim_end_matches('/');
-        let mut settings = options.get("o").into_iter().flat_map(|text| text.split(','));
-        // A bind mount ignores the type.
-        if settings.clone().any(|setting| setting.ends_with("bind")) {
+        if !matches!(kind, "nfs" | "nfs4" | "cifs" | "smb3") {
             return None;
         }
 
-        let server = settings.find_map(|setting| setting.trim().strip_prefix("addr="));
-        let server = server.filter(|_| device.starts_with(':')).unwrap_or_default();
-        matches!(kind, "nfs" | "nfs4" | "cifs" | "smb3").then(|| format!("{server}{device}"))
+        // A bind mount ignores the type.
+        let settings = options.get("o").map_or("", String::as_str);
+        if settings.split(',').any(|setting| setting.ends_with("bind")) {
+            return None;
+        }
+
+        // A device such as `:/export` leaves the name of the server to the setting `addr`.
+        let device = options.get("device")?.trim_end_matches('/');
+        let server = settings.split(',').find_map(|setting| setting.trim().strip_prefix("addr="));
+        match server {
+            Some(server) if device.starts_with(':') => Some(format!("{server}{device}")),
+            _ => Some(device.to_owned()),
+        }
     }
 }
 

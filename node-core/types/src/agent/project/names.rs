@@ -1,4 +1,8 @@
 //! Names and labels by which the engine, Compose and scripts know the containers of a project.
+//!
+//! A stack from a compose file gets the names and labels that Compose would give it, so that
+//! existing commands and scripts keep working. A service that Covey has *adopted* from Compose
+//! keeps the name and the labels of its original container.
 
 use std::collections::BTreeMap;
 
@@ -48,11 +52,16 @@ impl Project {
     pub fn container_name(&self, prefix: &str, service: &str) -> String {
         let Some(project) = &self.compose_name else { return format!("{prefix}-{service}") };
 
-        let given_name = self.services.get(service).and_then(|service| {
-            let adopted_name = service.adopted.as_ref().map(|adopted| &adopted.name);
-            service.container_name.as_ref().or(adopted_name)
-        });
-        given_name.cloned().unwrap_or_else(|| format!("{project}-{service}-1"))
+        if let Some(settings) = self.services.get(service) {
+            if let Some(name) = &settings.container_name {
+                return name.clone();
+            }
+            if let Some(adopted) = &settings.adopted {
+                return adopted.name.clone();
+            }
+        }
+
+        format!("{project}-{service}-1")
     }
 
     /// Returns the labels by which Compose finds the container of a service.
@@ -60,7 +69,7 @@ impl Project {
     pub fn compose_labels(&self, service: &str) -> BTreeMap<String, String> {
         let Some(project) = &self.compose_name else { return BTreeMap::new() };
 
-        let labels = [
+        let defaults = [
             (Self::COMPOSE_LABEL, project.as_str()),
             ("com.docker.compose.service", service),
             ("com.docker.compose.container-number", "1"),
@@ -68,10 +77,22 @@ impl Project {
             // Compose overlooks a container without this label.
             ("com.docker.compose.config-hash", "covey"),
         ];
-        let labels = labels.into_iter().map(|(label, value)| (label.to_owned(), value.to_owned()));
-        let adopted = self.services.get(service).and_then(|service| service.adopted.as_ref());
-        let kept = adopted.map(|adopted| AdoptedContainer::new(&adopted.name, &adopted.labels));
-        labels.chain(kept.into_iter().flat_map(|kept| kept.labels)).collect()
+        let mut labels = BTreeMap::new();
+        for (label, value) in defaults {
+            labels.insert(label.to_owned(), value.to_owned());
+        }
+
+        if let Some(settings) = self.services.get(service)
+            && let Some(adopted) = &settings.adopted
+        {
+            for (label, value) in &adopted.labels {
+                if KEPT_LABELS.contains(&label.as_str()) {
+                    labels.insert(label.clone(), value.clone());
+                }
+            }
+        }
+
+        labels
     }
 }
 
@@ -79,21 +100,20 @@ impl AgentSpec {
     /// Returns the project of an agent that has the names, networks and ports of Compose.
     #[must_use]
     pub fn compose_project(&self) -> Option<&Project> {
-        let Runtime::Project(project) = &self.runtime else { return None };
-        project.compose_name.is_some().then_some(project)
+        match &self.runtime {
+            Runtime::Project(project) if project.compose_name.is_some() => Some(project),
+            _ => None,
+        }
     }
 
     /// Gives the services the identities that they adopted in the `previous` version, unless their
     /// `container_name` has changed.
     pub fn inherit_containers(&mut self, previous: &Self) {
-        let (Runtime::Project(project), Some(old)) =
-            (&mut self.runtime, previous.compose_project())
-        else {
-            return;
-        };
+        let Runtime::Project(project) = &mut self.runtime else { return };
+        let Some(old_project) = previous.compose_project() else { return };
 
         for (name, service) in &mut project.services {
-            if let Some(old) = old.services.get(name)
+            if let Some(old) = old_project.services.get(name)
                 && service.adopted.is_none()
                 && service.container_name == old.container_name
             {

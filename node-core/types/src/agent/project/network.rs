@@ -1,4 +1,8 @@
 //! Networks of a project, and the ties to other projects that they create.
+//!
+//! A network has a *key*, by which the compose file refers to it, and a name in the engine. Covey
+//! can create most networks on any computer. A *tie* is a network, container or address that exists
+//! on one computer only, and so keeps the project there.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -95,8 +99,12 @@ impl ProjectService {
     pub fn joined_containers(&self) -> impl Iterator<Item = &str> {
         let network =
             if let ServiceNetwork::Container(name) = &self.network { Some(&**name) } else { None };
-        let modes = ["IpcMode", "PidMode"].into_iter().filter_map(|field| self.options.get(field));
-        modes.filter_map(|mode| mode.as_str()?.strip_prefix("container:")).chain(network)
+
+        ["IpcMode", "PidMode"]
+            .into_iter()
+            .filter_map(|field| self.options.get(field)?.as_str())
+            .filter_map(|mode| mode.strip_prefix("container:"))
+            .chain(network)
     }
 }
 
@@ -104,8 +112,9 @@ impl Project {
     /// Returns the networks that the services are in, by key.
     #[must_use]
     pub fn used_networks(&self) -> BTreeMap<&str, ProjectNetwork> {
-        let endpoints = self.services.values().flat_map(ProjectService::endpoints);
-        endpoints
+        self.services
+            .values()
+            .flat_map(ProjectService::endpoints)
             .map(|(key, _)| (key, self.networks.get(key).cloned().unwrap_or_default()))
             .collect()
     }
@@ -132,11 +141,20 @@ impl Project {
         }
 
         for service in self.services.values() {
-            ties.extend(service.joined_containers().map(|name| format!("the container {name}")));
-            let addresses = service.bindings.iter().filter_map(|binding| binding.address);
-            let addresses = addresses.filter(|ip| !ip.is_unspecified() && !ip.is_loopback());
-            ties.extend(addresses.map(|ip| format!("the address {ip}")));
+            for name in service.joined_containers() {
+                ties.insert(format!("the container {name}"));
+            }
+
+            for binding in &service.bindings {
+                if let Some(ip) = binding.address
+                    && !ip.is_unspecified()
+                    && !ip.is_loopback()
+                {
+                    ties.insert(format!("the address {ip}"));
+                }
+            }
         }
+
         ties.into_iter().collect()
     }
 
@@ -152,9 +170,12 @@ impl Project {
             }
         }
 
-        let mut joined = other.services.values().flat_map(ProjectService::joined_containers);
-        let is_own =
-            |name: &&str| self.services.keys().any(|own| self.container_name("", own) == *name);
-        joined.find(is_own).map(|name| format!("the container {name}"))
+        for name in other.services.values().flat_map(ProjectService::joined_containers) {
+            if self.services.keys().any(|own| self.container_name("", own) == name) {
+                return Some(format!("the container {name}"));
+            }
+        }
+
+        None
     }
 }

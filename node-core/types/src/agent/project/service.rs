@@ -1,4 +1,7 @@
 //! Services of a project.
+//!
+//! A [`ProjectService`] describes one container, much as an entry under `services` in a compose
+//! file does. The runner turns it into a request to the container engine.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -241,20 +244,21 @@ impl ProjectService {
     /// or a capability may lead to all files.
     pub(super) fn isolation(&self) -> Isolation {
         let privileges = &self.privileges;
-        let is_restriction = |option: &String| option.starts_with("no-new-privileges");
-        if privileges.privileged
+        let relaxes_security =
+            privileges.security_opt.iter().any(|option| !option.starts_with("no-new-privileges"));
+        let has_privileges = privileges.privileged
             || privileges.host_pid
             || !privileges.cap_add.is_empty()
             || !privileges.devices.is_empty()
-            || !privileges.security_opt.iter().all(is_restriction)
-            || self.privileged_options().next().is_some()
-            || matches!(self.network, ServiceNetwork::Host | ServiceNetwork::Container(_))
-        {
-            Isolation::Unconfined
-        } else if self.node_paths().next().is_some()
-            || privileges.gpus.is_some()
-            || !self.bindings.is_empty()
-        {
+            || self.privileged_options().next().is_some();
+        let joins_other_network =
+            matches!(self.network, ServiceNetwork::Host | ServiceNetwork::Container(_));
+        if has_privileges || relaxes_security || joins_other_network {
+            return Isolation::Unconfined;
+        }
+
+        let uses_node_paths = self.node_paths().next().is_some();
+        if uses_node_paths || privileges.gpus.is_some() || !self.bindings.is_empty() {
             Isolation::SharedPaths
         } else {
             Isolation::Full

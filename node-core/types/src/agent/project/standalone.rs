@@ -1,4 +1,7 @@
 //! Single containers, as projects of one service.
+//!
+//! Such a *standalone* project is run by the same code as a stack, but is treated like a program:
+//! the restart rule and the health checks of the agent apply, instead of those of the service.
 
 use super::{Project, ProjectService, PublishedPort, ServiceCheck, ServiceNetwork};
 use crate::{
@@ -22,6 +25,7 @@ impl Runtime {
             health: ServiceCheck { test: vec!["NONE".to_owned()], ..ServiceCheck::default() },
             ..service
         };
+
         Self::Project(Project {
             services: [(SERVICE_NAME.to_owned(), service)].into(),
             standalone: true,
@@ -32,14 +36,25 @@ impl Runtime {
     /// Returns the service of a single container; `None` for all other runtimes.
     #[must_use]
     pub fn standalone_service(&self) -> Option<&ProjectService> {
-        let Self::Project(project) = self else { return None };
-        project.services.values().next().filter(|_| project.standalone)
+        match self {
+            Self::Project(project) if project.standalone => project.services.values().next(),
+            _ => None,
+        }
     }
 
     /// Returns the service of a single container for a change; `None` for all other runtimes.
     pub fn standalone_service_mut(&mut self) -> Option<&mut ProjectService> {
-        let Self::Project(project) = self else { return None };
-        project.services.values_mut().next().filter(|_| project.standalone)
+        match self {
+            Self::Project(project) if project.standalone => project.services.values_mut().next(),
+            _ => None,
+        }
+    }
+
+    /// Returns `true` for a single container with ports that the engine publishes. Clients reach
+    /// these ports without passing the node.
+    #[must_use]
+    pub fn has_standalone_bindings(&self) -> bool {
+        self.standalone_service().is_some_and(|service| !service.bindings.is_empty())
     }
 }
 
@@ -55,7 +70,8 @@ impl AgentSpec {
     /// Adds a port at whose `number` a program or a single container listens.
     pub fn add_port(&mut self, mut port: Port) {
         if let Some(service) = self.runtime.standalone_service_mut() {
-            // An HTTP port gets a free number on the computer; a TCP port has one number everywhere.
+            // An HTTP port gets a free number on the computer, whereas a TCP port has the same
+            // number everywhere.
             let target = if port.protocol.is_http() { port.number.take() } else { None };
             service.ports.push(PublishedPort { name: port.name.clone(), target });
         }
@@ -67,6 +83,7 @@ impl AgentSpec {
         if self.secrets.contains(secret) {
             return;
         }
+
         if let Some(service) = self.runtime.standalone_service_mut() {
             service.secrets.push(secret.clone());
         }

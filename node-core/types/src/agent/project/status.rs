@@ -64,17 +64,21 @@ pub enum ProjectHealth {
 }
 
 impl ServiceStatus {
-    /// Phrase that marks the fault of a service that was stopped through its engine. Such a fault is
-    /// no reason to move the stack.
+    /// Phrase that marks the fault of a service that was stopped through its engine. Such a fault
+    /// is no reason to move the stack.
     pub const BY_HAND: &str = "outside of Covey";
 }
 
 impl ServicePhase {
-    /// Returns `true` if a service in this phase meets the condition. Nothing waits for a stopped one.
+    /// Returns `true` if a service in this phase meets the condition.
     #[must_use]
     pub fn meets(self, condition: ServiceCondition) -> bool {
+        // A service that was stopped on purpose must not hold up the others.
+        if self == Self::Stopped {
+            return true;
+        }
+
         match condition {
-            _ if self == Self::Stopped => true,
             ServiceCondition::Started => self.is_active() || self == Self::Finished,
             ServiceCondition::Healthy => matches!(self, Self::Running | Self::Finished),
             ServiceCondition::Completed => self == Self::Finished,

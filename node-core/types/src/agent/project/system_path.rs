@@ -1,4 +1,9 @@
 //! Paths that belong to the running system, and hold no data of an application.
+//!
+//! Compose files often mount paths such as `/etc/localtime` or the socket of Docker. Covey must not
+//! take snapshots of these, or copy them to another computer.
+
+use super::path_within;
 
 /// Kind of a path of the system.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -79,24 +84,28 @@ impl SystemPath {
     /// Returns the kind of an absolute path; `None` if it may hold the files of an application.
     #[must_use]
     pub fn of(path: &str) -> Option<Self> {
-        let is_within = |parent: &&str| {
-            path.strip_prefix(*parent).is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
-        };
         let name = path.strip_prefix('/')?.rsplit('/').next()?;
 
-        if matches!(name, "docker.sock" | "podman.sock" | "containerd.sock")
-            || matches!(path, "/run" | "/var/run")
-        {
-            Some(Self::Engine)
-        } else if COMMON.iter().any(is_within) || matches!(path, "/dev/shm" | "/tmp" | "/usr/src") {
-            Some(Self::Common)
-        } else if COMPUTER.iter().any(is_within) && !EXCEPTIONS.iter().any(is_within)
-            || COMPUTER_PARENTS.contains(&path)
-            || name.ends_with(".sock")
-        {
-            Some(Self::Computer)
-        } else {
-            None
+        // `/run` and `/var/run` contain the socket of the engine.
+        let is_engine_socket = matches!(name, "docker.sock" | "podman.sock" | "containerd.sock");
+        if is_engine_socket || matches!(path, "/run" | "/var/run") {
+            return Some(Self::Engine);
         }
+
+        // The common paths come first, because some of them lie within `/dev` or `/lib`.
+        if is_within_any(path, &COMMON) || matches!(path, "/dev/shm" | "/tmp" | "/usr/src") {
+            return Some(Self::Common);
+        }
+
+        let is_in_system = is_within_any(path, &COMPUTER) && !is_within_any(path, &EXCEPTIONS);
+        if is_in_system || COMPUTER_PARENTS.contains(&path) || name.ends_with(".sock") {
+            return Some(Self::Computer);
+        }
+
+        None
     }
+}
+
+fn is_within_any(path: &str, parents: &[&str]) -> bool {
+    parents.iter().any(|parent| path_within(path, parent).is_some())
 }
