@@ -1,5 +1,8 @@
-//! Clocks of the machine. This module is the only place where the shell reads the time for the
-//! node.
+//! Clocks of the machine.
+//!
+//! The state machines of a node never read a clock. The code that drives them reads the time here,
+//! and passes it in with each input. Monotonic time comes from Tokio, so that it stays in step with
+//! the runtime's timers.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -61,6 +64,7 @@ pub fn uptime() -> Duration {
     // On macOS, the monotonic clock continues while the machine sleeps.
     #[cfg(not(target_os = "linux"))]
     const CLOCK: ClockId = ClockId::Monotonic;
+
     Duration::try_from(clock_gettime(CLOCK)).unwrap_or_default()
 }
 

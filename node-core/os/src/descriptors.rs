@@ -19,16 +19,23 @@ mod unix {
     /// Raises the limit to the maximum that the system permits.
     pub fn raise() {
         let limit = getrlimit(Resource::Nofile);
-        let Some(inherited) = limit.current.filter(|_| limit.current != limit.maximum) else {
+        // A soft limit of `None` means that there is no limit.
+        let Some(inherited) = limit.current else { return };
+        if limit.current == limit.maximum {
             return;
-        };
-        let set = |current| setrlimit(Resource::Nofile, Rlimit { current, ..limit });
-        match set(limit.maximum).or_else(|_| set(Some(inherited.max(FALLBACK)))) {
-            Ok(()) => {
-                let _already_set = INHERITED.set(inherited);
-            }
-            Err(error) => tracing::debug!(%error, "cannot raise the limit on open files"),
         }
+
+        let highest = Rlimit { current: limit.maximum, ..limit };
+        let fallback = Rlimit { current: Some(inherited.max(FALLBACK)), ..limit };
+        if setrlimit(Resource::Nofile, highest).is_err()
+            && let Err(error) = setrlimit(Resource::Nofile, fallback)
+        {
+            tracing::debug!(%error, "cannot raise the limit on open files");
+            return;
+        }
+
+        // Only the first call sees the original limit, so a later call must not replace it.
+        let _ = INHERITED.set(inherited);
     }
 
     /// Returns the original limit of this process; `None` if it was not raised.
@@ -41,7 +48,7 @@ mod unix {
     pub fn lower(to: u64) {
         let limit = getrlimit(Resource::Nofile);
         // Failure is harmless: the program runs with the higher limit.
-        let _result = setrlimit(Resource::Nofile, Rlimit { current: Some(to), ..limit });
+        let _ = setrlimit(Resource::Nofile, Rlimit { current: Some(to), ..limit });
     }
 }
 

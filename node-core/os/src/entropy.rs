@@ -1,5 +1,6 @@
-//! Randomness from the operating system. This module is the only place where the shell reads
-//! randomness for the node.
+//! Randomness from the operating system.
+//!
+//! The state machines of a node have no source of randomness. Their seeds come from here.
 
 /// Returns `N` unpredictable bytes.
 ///

@@ -1,4 +1,8 @@
 //! Folders that only this user can enter, and their removal.
+//!
+//! A node keeps keys and the data of agents on disk, where other users of the computer must not
+//! read them. On Unix this is enforced by the mode of the folder; on Windows a folder inherits the
+//! rights of its parent. All functions block the thread.
 
 use std::{fs, io, path::Path};
 
@@ -17,8 +21,8 @@ pub fn create_private(dir: &Path) -> io::Result<()> {
     builder.create(dir)
 }
 
-/// Creates `dir` if missing, and takes all rights to it from other users. Returns `true` if they had
-/// any.
+/// Creates `dir` if missing, and revokes the access of all other users. Returns `true` if they had
+/// any access before.
 ///
 /// # Errors
 ///
@@ -34,15 +38,20 @@ pub fn make_private(dir: &Path) -> io::Result<bool> {
     let dir = dir.canonicalize()?;
     let metadata = fs::metadata(&dir)?;
     let is_open = metadata.mode() & 0o077 != 0;
+
+    // Closing a shared folder would lock out everyone else who depends on it.
     if is_open && metadata.mode() & STICKY != 0 {
         let problem = "all users share it; choose a folder inside it";
         return Err(io::Error::new(io::ErrorKind::PermissionDenied, problem));
     }
+
     if is_open && metadata.uid() == rustix::process::getuid().as_raw() {
         fs::set_permissions(&dir, fs::Permissions::from_mode(metadata.mode() & 0o7700))?;
     }
+
     // Some file systems, such as exFAT, accept a mode and ignore it.
-    check_private(&dir).map(|()| is_open)
+    check_private(&dir)?;
+    Ok(is_open)
 }
 
 /// Creates `dir` if missing, and returns `false`: on these systems it inherits its access rights.
@@ -52,11 +61,12 @@ pub fn make_private(dir: &Path) -> io::Result<bool> {
 /// The error of the operating system.
 #[cfg(not(unix))]
 pub fn make_private(dir: &Path) -> io::Result<bool> {
-    create_private(dir).map(|()| false)
+    create_private(dir)?;
+    Ok(false)
 }
 
-/// Syncs the entries of `dir`, so that files created, renamed or deleted there stay so after a power
-/// cut. Does nothing on systems that cannot open a folder.
+/// Syncs the entries of `dir`, so that the creation, renaming or deletion of its files survives a
+/// power cut. Does nothing on systems that cannot open a folder.
 ///
 /// # Errors
 ///
@@ -65,8 +75,7 @@ pub fn sync(dir: &Path) -> io::Result<()> {
     if cfg!(unix) { fs::File::open(dir)?.sync_all() } else { Ok(()) }
 }
 
-/// Deletes `dir` and everything in it, unless it is missing. Programs may have left folders without
-/// write access, such as the module cache of Go.
+/// Deletes `dir` and everything in it. A missing folder is not an error.
 ///
 /// # Errors
 ///
@@ -79,17 +88,23 @@ pub fn remove(dir: &Path) -> io::Result<()> {
     }
     mount::check_none_in(dir)?;
 
-    let result = fs::remove_dir_all(dir).or_else(|error| {
-        if error.kind() != io::ErrorKind::PermissionDenied {
-            return Err(error);
+    match remove_tree(dir) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
+        result => result,
+    }
+}
+
+/// Deletes `dir` recursively, even if a program has left folders without write access in it, such
+/// as the module cache of Go.
+fn remove_tree(dir: &Path) -> io::Result<()> {
+    match fs::remove_dir_all(dir) {
+        Err(error) if error.kind() == io::ErrorKind::PermissionDenied => {
+            make_writable(dir)?;
+            // A folder that was unreadable until now may have hidden a mount.
+            mount::check_none_in(dir)?;
+            fs::remove_dir_all(dir)
         }
-        make_writable(dir)?;
-        mount::check_none_in(dir)?;
-        fs::remove_dir_all(dir)
-    });
-    match result {
-        Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),
-        Ok(()) | Err(_) => Ok(()),
+        result => result,
     }
 }
 
@@ -105,6 +120,7 @@ fn make_writable(dir: &Path) -> io::Result<()> {
             make_writable(&entry.path())?;
         }
     }
+
     Ok(())
 }
 
@@ -133,6 +149,7 @@ pub fn check_private(dir: &Path) -> io::Result<()> {
     } else {
         return Ok(());
     };
+
     Err(io::Error::new(io::ErrorKind::PermissionDenied, problem))
 }
 

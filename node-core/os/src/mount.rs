@@ -1,5 +1,7 @@
-//! Disks that are mounted inside a folder. They move with a renamed folder, and are emptied with a
-//! deleted one.
+//! Detection of disks that are mounted inside a folder.
+//!
+//! Such a disk moves along when the folder is renamed, and is emptied when the folder is deleted.
+//! Code that does either calls [`check_none_in`] first, so that it cannot destroy unrelated data.
 
 use std::{
     fs, io,
@@ -23,13 +25,15 @@ pub fn check_none_in(dir: &Path) -> io::Result<()> {
     Err(io::Error::new(io::ErrorKind::ResourceBusy, problem))
 }
 
+/// Returns a mount point at `dir` or below it.
 fn find(dir: &Path) -> io::Result<Option<PathBuf>> {
     // On Windows a mount point is a link, which no removal follows.
     if cfg!(windows) {
         return Ok(None);
     }
 
-    // Only the table of Linux shows a bind mount, which may have the device of its parent.
+    // The mount table of Linux is preferred to a comparison of devices, because a bind mount may
+    // have the same device as its parent.
     let dir = dir.canonicalize()?;
     match fs::read("/proc/self/mounts") {
         Ok(table) => Ok(find_in_table(&dir, &String::from_utf8_lossy(&table))),
@@ -42,25 +46,35 @@ fn find(dir: &Path) -> io::Result<Option<PathBuf>> {
 /// Searches a table in the format of fstab(5).
 fn find_in_table(dir: &Path, table: &str) -> Option<PathBuf> {
     let dir = dir.to_string_lossy();
-    let fields = table.lines().filter_map(|line| line.split(' ').nth(1));
-    fields.map(unescape).map(PathBuf::from).find(|point| point.starts_with(&*dir))
+    table
+        .lines()
+        .filter_map(|line| line.split(' ').nth(1))
+        .map(|field| PathBuf::from(unescape(field)))
+        .find(|point| point.starts_with(&*dir))
 }
 
-/// Searches the readable folders for one with another device than the parent of `dir`.
+/// Searches `dir` and its readable subfolders for a folder that is on a different device than the
+/// parent of `dir`.
 #[cfg(unix)]
 fn find_by_device(dir: &Path) -> Option<PathBuf> {
     use std::os::unix::fs::MetadataExt as _;
 
     let device = fs::metadata(dir.parent()?).ok()?.dev();
+
     let mut folders = vec![dir.to_owned()];
     while let Some(folder) = folders.pop() {
         if fs::metadata(&folder).is_ok_and(|metadata| metadata.dev() != device) {
             return Some(folder);
         }
-        let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-        let inner = entries.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()));
-        folders.extend(inner.map(|entry| entry.path()));
+
+        let Ok(entries) = fs::read_dir(folder) else { continue };
+        for entry in entries.flatten() {
+            if entry.file_type().is_ok_and(|kind| kind.is_dir()) {
+                folders.push(entry.path());
+            }
+        }
     }
+
     None
 }
 

@@ -11,6 +11,7 @@ use std::{
 /// Mounted file system.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct MountEntry {
+    /// Folder at which the file system is mounted.
     pub point: PathBuf,
     /// Type, such as `ext4` or `nfs4`.
     pub kind: String,
@@ -33,24 +34,23 @@ impl MountTable {
         Self::parse(&String::from_utf8_lossy(&bytes))
     }
 
-    /// Parses the format of `proc_pid_mountinfo(5)`. An automount counts once it has been triggered.
+    /// Parses the format of `proc_pid_mountinfo(5)`. An automount is left out until it has been
+    /// triggered.
     #[must_use]
     pub fn parse(text: &str) -> Self {
-        let entry = |line: &str| {
-            let (mount, file_system) = line.split_once(" - ")?;
-            let mut mount = mount.split(' ').skip(3).map(unescape);
-            let mut file_system = file_system.split(' ').map(unescape);
-            let (root, point) = (mount.next()?, mount.next()?.into());
-            Some(MountEntry { point, kind: file_system.next()?, source: file_system.next()?, root })
-        };
-        Self(text.lines().filter_map(entry).filter(|entry| entry.kind != "autofs").collect())
+        let entries =
+            text.lines().filter_map(MountEntry::parse).filter(|entry| entry.kind != "autofs");
+        Self(entries.collect())
     }
 
-    /// Returns the file system that holds `path`, which has no symbolic links.
+    /// Returns the file system that holds `path`. The path must not contain symbolic links.
     #[must_use]
     pub fn containing(&self, path: &Path) -> Option<&MountEntry> {
-        let above = self.0.iter().filter(|entry| path.starts_with(&entry.point));
-        above.max_by_key(|entry| entry.point.as_os_str().len())
+        // The deepest mount point wins. Of several mounts at one point, the last hides the others.
+        self.0
+            .iter()
+            .filter(|entry| path.starts_with(&entry.point))
+            .max_by_key(|entry| entry.point.as_os_str().len())
     }
 
     /// Returns `true` if a file system is mounted at exactly `point`.
@@ -61,44 +61,83 @@ impl MountTable {
 
     /// Iterates over the mount points strictly below `folder`.
     pub fn below<'a>(&'a self, folder: &'a Path) -> impl Iterator<Item = &'a Path> {
-        let points = self.0.iter().map(|entry| entry.point.as_path());
-        points.filter(move |point| point.starts_with(folder) && *point != folder)
+        self.0
+            .iter()
+            .map(|entry| entry.point.as_path())
+            .filter(move |point| point.starts_with(folder) && *point != folder)
     }
 
-    /// Returns the address of `path` on its NFS or SMB share, such as `nas:/export/films`. It is the
-    /// same on computers that mount different folders of that share.
+    /// Returns the address of `path` on its NFS or SMB share, such as `nas:/export/films`. The
+    /// address is the same on computers that mount different folders of that share.
     #[must_use]
     pub fn share_of(&self, path: &Path) -> Option<String> {
-        let entry = self.containing(path).filter(|entry| is_share(&entry.kind))?;
-        let rest = path.strip_prefix(&entry.point).ok()?.to_str()?;
+        let entry = self.containing(path)?;
+        if !is_share(&entry.kind) {
+            return None;
+        }
 
-        let (share, root) = (entry.source.trim_end_matches('/'), entry.root.trim_end_matches('/'));
-        // The source of a mounted subfolder may have the root as its end already.
-        let share = share.strip_suffix(root).unwrap_or(share);
-        Some(format!("{share}{root}/{rest}").trim_end_matches('/').to_owned())
+        // If a subfolder of the share is mounted, the source may end with that subfolder already.
+        let source = entry.source.trim_end_matches('/');
+        let root = entry.root.trim_end_matches('/');
+        let share = source.strip_suffix(root).unwrap_or(source);
+
+        let relative_path = path.strip_prefix(&entry.point).ok()?.to_str()?;
+        let address = format!("{share}{root}/{relative_path}");
+        Some(address.trim_end_matches('/').to_owned())
     }
 
     /// Returns a mount point above `path` that `/etc/fstab` lists, and at which nothing is mounted.
     #[must_use]
     pub fn missing_above(&self, path: &Path) -> Option<PathBuf> {
-        let fstab = fs::read_to_string("/etc/fstab").ok().filter(|_| !self.0.is_empty())?;
+        // Without a table, every mount would seem to be missing.
+        if self.0.is_empty() {
+            return None;
+        }
+
+        let fstab = fs::read_to_string("/etc/fstab").ok()?;
         self.missing_in(&fstab, path)
     }
 
     fn missing_in(&self, fstab: &str, path: &Path) -> Option<PathBuf> {
-        let lines = fstab.lines().filter(|line| !line.trim_start().starts_with('#'));
-        let points = lines.filter_map(|line| line.split_whitespace().nth(1));
+        for line in fstab.lines() {
+            if line.trim_start().starts_with('#') {
+                continue;
+            }
+            let Some(field) = line.split_whitespace().nth(1) else { continue };
+            let point = PathBuf::from(unescape(field));
 
-        // The table of a chroot lacks the root folder.
-        points
-            .map(|point| PathBuf::from(unescape(point)))
-            .filter(|point| point.parent().is_some() && path.starts_with(point))
-            .map(|point| fs::canonicalize(&point).unwrap_or(point))
-            .find(|point| !self.has(point))
+            // The root folder is skipped, because the table of a chroot does not list it.
+            let is_root = point.parent().is_none();
+            if is_root || !path.starts_with(&point) {
+                continue;
+            }
+
+            let real_point = fs::canonicalize(&point).unwrap_or(point);
+            if !self.has(&real_point) {
+                return Some(real_point);
+            }
+        }
+
+        None
     }
 }
 
 impl MountEntry {
+    /// Parses a line of the form `ID PARENT DEVICE ROOT POINT … - KIND SOURCE …`.
+    fn parse(line: &str) -> Option<Self> {
+        let (mount, file_system) = line.split_once(" - ")?;
+
+        let mut mount_fields = mount.split(' ').skip(3);
+        let root = unescape(mount_fields.next()?);
+        let point = PathBuf::from(unescape(mount_fields.next()?));
+
+        let mut file_system_fields = file_system.split(' ');
+        let kind = unescape(file_system_fields.next()?);
+        let source = unescape(file_system_fields.next()?);
+
+        Some(Self { point, kind, source, root })
+    }
+
     /// Returns `true` for a file system on other computers that is neither NFS nor SMB.
     #[must_use]
     pub fn is_remote(&self) -> bool {
@@ -110,9 +149,12 @@ impl MountEntry {
     /// subvolume or dataset of it.
     #[must_use]
     pub fn is_whole_disk(&self) -> bool {
-        let is_pool =
-            self.kind == "fuse.mergerfs" || self.kind == "zfs" && !self.source.contains('/');
-        self.root == "/" && (self.source.starts_with("/dev/") || is_pool)
+        let is_partition = self.source.starts_with("/dev/");
+        // The source of a ZFS dataset has the form `pool/dataset`.
+        let is_zfs_pool = self.kind == "zfs" && !self.source.contains('/');
+        let is_merged_pool = self.kind == "fuse.mergerfs";
+
+        self.root == "/" && (is_partition || is_zfs_pool || is_merged_pool)
     }
 }
 
@@ -122,10 +164,8 @@ fn is_share(kind: &str) -> bool {
 
 /// Decodes a field of a mount table.
 pub(crate) fn unescape(field: &str) -> String {
-    const ESCAPES: [(&str, &str); 4] =
-        [(r"\040", " "), (r"\011", "\t"), (r"\012", "\n"), (r"\134", r"\")];
-
-    ESCAPES.iter().fold(field.to_owned(), |text, (escape, plain)| text.replace(escape, plain))
+    // The backslash comes last, so that a decoded backslash cannot start another escape.
+    field.replace(r"\040", " ").replace(r"\011", "\t").replace(r"\012", "\n").replace(r"\134", r"\")
 }
 
 #[cfg(all(test, unix))]

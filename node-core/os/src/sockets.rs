@@ -1,5 +1,8 @@
 //! Owners of the TCP sockets of this computer, from the tables of Linux (`proc_net(5)`).
 //!
+//! Any user of a computer can connect to a loopback port, or listen on one. The tables let a node
+//! find out which user or process is at the other end before it trusts a connection.
+//!
 //! All functions block the thread, and fail with `NotFound` on systems without these tables.
 
 use std::{
@@ -36,11 +39,25 @@ impl TcpSocketEntry {
         is_own
     }
 
+    /// Returns `true` if the socket waits for connections, and so has no remote port.
+    fn is_listener(&self) -> bool {
+        self.remote.port() == 0
+    }
+
+    /// Returns `true` if the socket is bound to `port` of `localhost`, or of all addresses.
+    fn is_bound_to_localhost(&self, port: u16) -> bool {
+        let ip = self.local.ip();
+        let is_localhost = ip == Ipv4Addr::LOCALHOST || (ip.is_ipv6() && ip.is_loopback());
+        self.local.port() == port && (ip.is_unspecified() || is_localhost)
+    }
+
+    /// Parses a line of a table; `None` for the heading.
     fn parse(line: &str) -> Option<Self> {
         let fields: Vec<&str> = line.split_whitespace().collect();
         let [_, local, remote, _, _, _, _, user, _, inode, ..] = fields.as_slice() else {
             return None;
         };
+
         Some(Self {
             local: parse_address(local)?,
             remote: parse_address(remote)?,
@@ -56,11 +73,9 @@ impl TcpSocketEntry {
 ///
 /// The tables cannot be read.
 pub fn is_own_client(client: SocketAddr, port: u16) -> io::Result<bool> {
-    let client = SocketAddr::new(client.ip().to_canonical(), client.port());
-    let sockets: Vec<TcpSocketEntry> = read(IPV4_TABLE)?
-        .chain(read(IPV6_TABLE).into_iter().flatten())
-        .filter(|socket| socket.local == client && socket.remote.port() == port)
-        .collect();
+    let mut sockets = sockets_at(client)?;
+    sockets.retain(|socket| socket.remote.port() == port);
+
     Ok(!sockets.is_empty() && sockets.iter().all(TcpSocketEntry::is_of_this_user))
 }
 
@@ -71,21 +86,41 @@ pub fn is_own_client(client: SocketAddr, port: u16) -> io::Result<bool> {
 ///
 /// The tables cannot be read.
 pub fn client_variable(client: SocketAddr, name: &str) -> io::Result<Option<String>> {
-    let client = SocketAddr::new(client.ip().to_canonical(), client.port());
-    let sockets = read(IPV4_TABLE)?.chain(read(IPV6_TABLE).into_iter().flatten());
-    let inodes: Vec<u64> =
-        sockets.filter(|socket| socket.local == client).map(|socket| socket.inode).collect();
+    let client_inodes: Vec<u64> = sockets_at(client)?.iter().map(|socket| socket.inode).collect();
 
-    let value_in_client = |entry: fs::DirEntry| {
-        let process = entry.file_name().to_str()?.parse().ok()?;
-        let environment = fs::read(entry.path().join("environ")).ok()?;
-        let environment = String::from_utf8_lossy(&environment);
-        let mut variables = environment.split('\0');
-        let value = variables.find_map(|it| it.strip_prefix(name)?.strip_prefix('='))?;
-        let is_client = inodes_of(process).ok()?.iter().any(|inode| inodes.contains(inode));
-        is_client.then(|| value.to_owned())
-    };
-    Ok(fs::read_dir("/proc")?.flatten().find_map(value_in_client))
+    // The tables do not name the process of a socket, so all processes are searched for it.
+    for entry in fs::read_dir("/proc")?.flatten() {
+        let Ok(process) = entry.file_name().to_string_lossy().parse::<i32>() else { continue };
+        let Some(value) = process_variable(process, name) else { continue };
+        let Ok(open_inodes) = inodes_of(process) else { continue };
+
+        if open_inodes.iter().any(|inode| client_inodes.contains(inode)) {
+            return Ok(Some(value));
+        }
+    }
+
+    Ok(None)
+}
+
+/// Returns the environment variable `name` of a process; `None` if it is unset or unreadable.
+fn process_variable(process: i32, name: &str) -> Option<String> {
+    let bytes = fs::read(format!("/proc/{process}/environ")).ok()?;
+    let environment = String::from_utf8_lossy(&bytes);
+
+    let prefix = format!("{name}=");
+    let value = environment.split('\0').find_map(|variable| variable.strip_prefix(&prefix))?;
+    Some(value.to_owned())
+}
+
+/// Returns the sockets of both tables whose local end is `address`.
+fn sockets_at(address: SocketAddr) -> io::Result<Vec<TcpSocketEntry>> {
+    let local = SocketAddr::new(address.ip().to_canonical(), address.port());
+
+    let mut sockets: Vec<_> = read(IPV4_TABLE)?.filter(|socket| socket.local == local).collect();
+    if let Ok(ipv6_sockets) = read(IPV6_TABLE) {
+        sockets.extend(ipv6_sockets.filter(|socket| socket.local == local));
+    }
+    Ok(sockets)
 }
 
 /// Returns the sockets that may get the connections to `port` of 127.0.0.1, or else of `::1`.
@@ -94,18 +129,18 @@ pub fn client_variable(client: SocketAddr, name: &str) -> io::Result<Option<Stri
 ///
 /// The tables cannot be read.
 pub fn loopback_listeners(port: u16) -> io::Result<Vec<TcpSocketEntry>> {
-    let is_reached = |socket: &TcpSocketEntry| {
-        let ip = socket.local.ip();
-        let is_localhost = ip == Ipv4Addr::LOCALHOST || ip.is_ipv6() && ip.is_loopback();
-        socket.local.port() == port && (ip.is_unspecified() || is_localhost)
-    };
-    // A table begins with the listeners, which have no remote port.
-    let is_listener = |socket: &TcpSocketEntry| socket.remote.port() == 0;
-    let listeners: Vec<_> = read(IPV4_TABLE)?.take_while(is_listener).filter(is_reached).collect();
+    let listeners = localhost_listeners_in(IPV4_TABLE, port)?;
     if !listeners.is_empty() {
         return Ok(listeners);
     }
-    Ok(read(IPV6_TABLE).into_iter().flatten().take_while(is_listener).filter(is_reached).collect())
+
+    Ok(localhost_listeners_in(IPV6_TABLE, port).unwrap_or_default())
+}
+
+fn localhost_listeners_in(table: &'static str, port: u16) -> io::Result<Vec<TcpSocketEntry>> {
+    // A table begins with the listeners, so the rest of it need not be read.
+    let listeners = read(table)?.take_while(TcpSocketEntry::is_listener);
+    Ok(listeners.filter(|socket| socket.is_bound_to_localhost(port)).collect())
 }
 
 /// Returns the inodes of the sockets that a process has open.
@@ -117,21 +152,31 @@ pub fn inodes_of(process: i32) -> io::Result<Vec<u64>> {
     let mut inodes = Vec::new();
     for descriptor in fs::read_dir(format!("/proc/{process}/fd"))? {
         let target = match fs::read_link(descriptor?.path()) {
+            // The process has closed the descriptor since it was listed.
             Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
             target => target?,
         };
-        let inode =
-            target.to_str().and_then(|text| text.strip_prefix("socket:[")?.strip_suffix(']'));
-        inodes.extend(inode.and_then(|inode| inode.parse::<u64>().ok()));
+
+        if let Some(inode) = target.to_str().and_then(parse_socket_inode) {
+            inodes.push(inode);
+        }
     }
+
     Ok(inodes)
 }
 
+/// Parses `socket:[INODE]`, the link target of a descriptor that refers to a socket.
+fn parse_socket_inode(target: &str) -> Option<u64> {
+    target.strip_prefix("socket:[")?.strip_suffix(']')?.parse().ok()
+}
+
+/// Opens a table, and reads its sockets as the iterator advances.
 fn read(table: &'static str) -> io::Result<impl Iterator<Item = TcpSocketEntry>> {
     // On Windows, any user could create a file at this path.
     if cfg!(windows) {
         return Err(io::ErrorKind::NotFound.into());
     }
+
     let lines = BufReader::new(File::open(table)?).lines().map_while(Result::ok);
     Ok(lines.filter_map(|line| TcpSocketEntry::parse(&line)))
 }
@@ -140,15 +185,20 @@ fn read(table: &'static str) -> io::Result<impl Iterator<Item = TcpSocketEntry>>
 /// this computer.
 fn parse_address(text: &str) -> Option<SocketAddr> {
     let (address, port) = text.split_once(':')?;
+    let port = u16::from_str_radix(port, 16).ok()?;
+
     let mut bytes = Vec::new();
     for start in (0..address.len()).step_by(8) {
-        bytes.extend(u32::from_str_radix(address.get(start..start + 8)?, 16).ok()?.to_ne_bytes());
+        let digits = address.get(start..start + 8)?;
+        let word = u32::from_str_radix(digits, 16).ok()?;
+        bytes.extend(word.to_ne_bytes());
     }
+
     let ip = match <[u8; 4]>::try_from(bytes.as_slice()) {
-        Ok(bytes) => IpAddr::from(bytes),
+        Ok(octets) => IpAddr::from(octets),
         Err(_) => IpAddr::from(<[u8; 16]>::try_from(bytes.as_slice()).ok()?),
     };
-    Some(SocketAddr::new(ip.to_canonical(), u16::from_str_radix(port, 16).ok()?))
+    Some(SocketAddr::new(ip.to_canonical(), port))
 }
 
 #[cfg(test)]

@@ -62,7 +62,8 @@ impl<T: Send + 'static> Task<T> {
 }
 
 impl<T> Task<T> {
-    /// Aborts the task at its next suspension. Awaiting the handle waits until its future is dropped.
+    /// Aborts the task at its next suspension. Await the handle to wait until the future of the
+    /// task has been dropped.
     pub fn abort(&self) {
         self.0.abort();
     }
@@ -118,6 +119,7 @@ impl TaskSet {
     ) -> impl Future<Output = ()> + use<F> {
         let first_panic = Arc::clone(&self.panic);
         let future = catch_panic(name, future);
+
         async move {
             if let Err(panic) = future.await {
                 first_panic.get_or_init(|| panic);
@@ -134,13 +136,16 @@ impl TaskSet {
     /// Waits until all tasks have ended. Dropping the future aborts the tasks that it is waiting
     /// for.
     pub async fn join(&self) {
+        // More tasks may be spawned during the wait, so the list is taken until it stays empty.
         loop {
             let tasks = mem::take(&mut self.members().tasks);
             if tasks.is_empty() {
                 return;
             }
+
             for task in tasks {
-                let _aborted_or_panicked = task.await;
+                // A task that was aborted or has panicked has ended too.
+                let _ = task.await;
             }
         }
     }
@@ -150,22 +155,28 @@ impl TaskSet {
         {
             let mut members = self.members();
             members.is_shut_down = true;
-            members.tasks.iter().for_each(Task::abort);
+            for task in &members.tasks {
+                task.abort();
+            }
         }
+
         self.join().await;
     }
 
     fn insert(&self, task: Task) {
         let mut members = self.members();
         if members.is_shut_down {
+            // Dropping the handle aborts the task.
             return;
         }
+
         // Finished tasks are removed whenever the list has doubled, which costs constant amortized
         // time per task.
         if members.tasks.len() >= members.sweep_at {
             members.tasks.retain(|task| !task.is_finished());
             members.sweep_at = 2 * members.tasks.len();
         }
+
         members.tasks.push(task);
     }
 
@@ -180,10 +191,15 @@ pub fn catch_panic<F: Future>(
     future: F,
 ) -> impl Future<Output = Result<F::Output, TaskPanic>> {
     let mut future = Box::pin(future);
-    poll_fn(move |context| match catch_unwind(AssertUnwindSafe(|| future.as_mut().poll(context))) {
-        Ok(poll) => poll.map(Ok),
-        Err(payload) => {
-            Poll::Ready(Err(TaskPanic { task: name, message: panic_message(&*payload) }))
+
+    poll_fn(move |context| {
+        let outcome = catch_unwind(AssertUnwindSafe(|| future.as_mut().poll(context)));
+        match outcome {
+            Ok(poll) => poll.map(Ok),
+            Err(payload) => {
+                let message = panic_message(&*payload);
+                Poll::Ready(Err(TaskPanic { task: name, message }))
+            }
         }
     })
 }
@@ -191,10 +207,12 @@ pub fn catch_panic<F: Future>(
 /// Returns the output of a task that has ended, or `None` if it was aborted. A panic of the task
 /// continues in the caller.
 pub fn propagate_panic<T>(result: Result<T, JoinError>) -> Option<T> {
-    match result.map_err(JoinError::try_into_panic) {
+    match result {
         Ok(output) => Some(output),
-        Err(Ok(payload)) => resume_unwind(payload),
-        Err(Err(_aborted)) => None,
+        Err(error) => match error.try_into_panic() {
+            Ok(payload) => resume_unwind(payload),
+            Err(_aborted) => None,
+        },
     }
 }
 
@@ -206,10 +224,15 @@ pub fn reap(tasks: &mut JoinSet<()>) {
     }
 }
 
+/// Extracts the message of a panic, which is a `&str` for a literal and a `String` if formatted.
 fn panic_message(payload: &(dyn Any + Send)) -> String {
-    let text = payload.downcast_ref::<&str>().map(|text| (*text).to_owned());
-    text.or_else(|| payload.downcast_ref::<String>().cloned())
-        .unwrap_or_else(|| "no message".to_owned())
+    if let Some(text) = payload.downcast_ref::<&str>() {
+        (*text).to_owned()
+    } else if let Some(text) = payload.downcast_ref::<String>() {
+        text.clone()
+    } else {
+        "no message".to_owned()
+    }
 }
 
 #[cfg(test)]

@@ -19,17 +19,29 @@ use tokio::{
 /// that a timer with the period of the wake-ups does not miss the next one.
 const MAX_ADVANCE: Duration = Duration::from_millis(10);
 
+/// Waiting timers of this process; set once coalescing is enabled.
 static WAITERS: OnceLock<Waiters> = OnceLock::new();
 
-/// Timers that wait for a wake-up, each with its earliest time. Dropping a sender fires its timer.
+/// Timers that wait for a wake-up.
 #[derive(Debug, Default)]
-struct Waiters(Mutex<Vec<(Instant, oneshot::Sender<()>)>>);
+struct Waiters(Mutex<Vec<Waiter>>);
+
+#[derive(Debug)]
+struct Waiter {
+    /// Time from which a wake-up fires the timer.
+    earliest: Instant,
+    /// Nothing is ever sent: dropping the sender fires the timer.
+    sender: oneshot::Sender<()>,
+}
 
 /// Periodic coalesced timer; a late tick delays the following ones.
 #[derive(Debug)]
 pub struct Ticker {
+    /// `None` if coalescing was disabled when the timer was created.
     waiters: Option<&'static Waiters>,
+    /// Fires the tick if no shared wake-up does so first.
     interval: Interval,
+    /// Signal of the shared wake-up for the next tick.
     wakeup: Option<oneshot::Receiver<()>>,
 }
 
@@ -50,9 +62,11 @@ pub fn share_wakeup() {
 pub async fn pause(period: Duration) -> Duration {
     if let Some(waiters) = WAITERS.get() {
         let (wakeup, latest) = waiters.add(period);
-        let _fired_or_elapsed = timeout_at(latest, wakeup).await;
+        // The pause is over either way: by a shared wake-up, or by the timeout.
+        let _ = timeout_at(latest, wakeup).await;
         return latest.elapsed();
     }
+
     let due = Instant::now() + period;
     sleep_until(due).await;
     due.elapsed()
@@ -62,19 +76,25 @@ impl Waiters {
     /// Adds a timer. Returns the signal of a shared wake-up, and the latest time of the timer.
     fn add(&self, period: Duration) -> (oneshot::Receiver<()>, Instant) {
         let now = Instant::now();
+        let earliest = now + period.saturating_sub(MAX_ADVANCE);
+        let latest = now + period + period / 10;
         let (sender, receiver) = oneshot::channel();
+
+        // Forget the timers that were cancelled, or that have timed out on their own.
         let mut waiters = self.lock();
-        waiters.retain(|(_, sender)| !sender.is_closed());
-        waiters.push((now + period.saturating_sub(MAX_ADVANCE), sender));
-        (receiver, now + period + period / 10)
+        waiters.retain(|waiter| !waiter.sender.is_closed());
+        waiters.push(Waiter { earliest, sender });
+
+        (receiver, latest)
     }
 
+    /// Fires the timers that are due, by dropping their senders.
     fn fire(&self) {
         let now = Instant::now();
-        self.lock().retain(|(earliest, _)| now < *earliest);
+        self.lock().retain(|waiter| now < waiter.earliest);
     }
 
-    fn lock(&self) -> MutexGuard<'_, Vec<(Instant, oneshot::Sender<()>)>> {
+    fn lock(&self) -> MutexGuard<'_, Vec<Waiter>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -98,10 +118,12 @@ impl Ticker {
         } else {
             self.interval.tick().await;
         }
+
         if let Some(waiters) = self.waiters {
             let (wakeup, latest) = waiters.add(self.interval.period());
             self.wakeup = Some(wakeup);
-            // After a `reset`, Tokio would still wake up at the former deadline.
+            // The interval is replaced, because after a `reset` Tokio would still wake up at the
+            // former deadline.
             self.interval = interval_at(latest, self.interval.period());
         }
     }

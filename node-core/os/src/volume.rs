@@ -1,4 +1,8 @@
 //! Free space and write access of the volume that contains a folder.
+//!
+//! A store stops when its writes fail. [`probe`] tells why the volume refuses them, and whether the
+//! store can resume. The module also replaces small files atomically, by writing a *draft* beside
+//! the file and renaming it. All functions block the thread.
 
 use std::{
     fs,
@@ -35,11 +39,14 @@ const TEST_WRITE_BYTES: usize = 4_096;
 ///
 /// [`VolumeRefusal`] if the write fails or less than [`MIN_FREE_BYTES`] is free.
 pub fn probe(folder: &Path) -> Result<(), VolumeRefusal> {
+    // If the free space is unknown, the test write alone decides.
     let free_bytes = free_space(folder).unwrap_or(u64::MAX);
+
     let path = folder.join("probe");
     let write_result = write_test_file(&path);
     // The file may not exist.
-    drop(fs::remove_file(&path));
+    let _ = fs::remove_file(&path);
+
     match write_result {
         Ok(()) if free_bytes < MIN_FREE_BYTES => Err(VolumeRefusal::Full { free_bytes }),
         Ok(()) => Ok(()),
@@ -48,13 +55,10 @@ pub fn probe(folder: &Path) -> Result<(), VolumeRefusal> {
 }
 
 fn classify_error(error: &io::Error, free_bytes: u64) -> VolumeRefusal {
-    let kind = error.kind();
-    if matches!(kind, ErrorKind::StorageFull | ErrorKind::QuotaExceeded) {
-        VolumeRefusal::Full { free_bytes }
-    } else if kind == ErrorKind::ReadOnlyFilesystem {
-        VolumeRefusal::ReadOnly
-    } else {
-        VolumeRefusal::Fails { reason: error.to_string() }
+    match error.kind() {
+        ErrorKind::StorageFull | ErrorKind::QuotaExceeded => VolumeRefusal::Full { free_bytes },
+        ErrorKind::ReadOnlyFilesystem => VolumeRefusal::ReadOnly,
+        _ => VolumeRefusal::Fails { reason: error.to_string() },
     }
 }
 
@@ -83,16 +87,20 @@ pub fn replace(path: &Path, bytes: &[u8]) -> io::Result<()> {
 /// See [`replace`].
 pub fn replace_private(path: &Path, bytes: &[u8]) -> io::Result<()> {
     let draft_path = path.with_extension("fresh");
+
     // A draft that a crash left behind would keep its access rights, so it is removed first.
-    match fs::remove_file(&draft_path) {
-        Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
-        Ok(()) | Err(_) => {}
+    if let Err(error) = fs::remove_file(&draft_path)
+        && error.kind() != ErrorKind::NotFound
+    {
+        return Err(error);
     }
+
     let mut options = fs::OpenOptions::new();
     options.write(true).create_new(true);
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
     let file = options.open(&draft_path)?;
+
     write_and_rename(path, &draft_path, file, bytes)
 }
 
@@ -103,9 +111,12 @@ fn write_and_rename(
     mut file: fs::File,
     bytes: &[u8],
 ) -> io::Result<()> {
+    // The contents must be on disk before the rename, or a crash could leave an empty file.
     file.write_all(bytes)?;
     file.sync_all()?;
     fs::rename(draft_path, path)?;
+
+    // The rename itself is durable only once the folder is synced.
     #[cfg(unix)]
     if let Some(folder) = path.parent() {
         fs::File::open(folder)?.sync_all()?;
@@ -119,8 +130,9 @@ fn write_and_rename(
 #[must_use]
 pub fn room(folder: &Path) -> Option<(u64, u64)> {
     let stats = rustix::fs::statvfs(folder).ok()?;
-    let bytes = |blocks: u64| blocks.saturating_mul(stats.f_frsize);
-    Some((bytes(stats.f_bavail), bytes(stats.f_blocks)))
+    let free = stats.f_bavail.saturating_mul(stats.f_frsize);
+    let total = stats.f_blocks.saturating_mul(stats.f_frsize);
+    Some((free, total))
 }
 
 /// Returns free and total bytes of the volume of `folder`, within the quota of this user; `None` if
@@ -141,10 +153,18 @@ pub fn room(folder: &Path) -> Option<(u64, u64)> {
 #[cfg(unix)]
 #[must_use]
 pub fn usable_room(folder: &Path) -> Option<(u64, u64)> {
-    let stats = rustix::fs::statvfs(folder).ok().filter(|stats| stats.f_blocks > 0)?;
-    let bytes = |blocks: u64| blocks.saturating_mul(stats.f_frsize);
-    let used = stats.f_blocks.saturating_sub(stats.f_bfree);
-    Some((bytes(stats.f_bavail), bytes(used.saturating_add(stats.f_bavail))))
+    let stats = rustix::fs::statvfs(folder).ok()?;
+    if stats.f_blocks == 0 {
+        return None;
+    }
+
+    // `f_bfree` includes the reserved blocks, and `f_bavail` does not.
+    let used_blocks = stats.f_blocks.saturating_sub(stats.f_bfree);
+    let usable_blocks = used_blocks.saturating_add(stats.f_bavail);
+
+    let free = stats.f_bavail.saturating_mul(stats.f_frsize);
+    let capacity = usable_blocks.saturating_mul(stats.f_frsize);
+    Some((free, capacity))
 }
 
 /// Returns the same as [`room`], because Windows reports no reserved blocks.

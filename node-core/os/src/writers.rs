@@ -1,6 +1,15 @@
-//! Other processes that write to a folder. What they write after its removal is lost without an error.
+//! Detection of other processes that still use a folder.
+//!
+//! A process can keep writing to a file whose folder has been removed, and that data is lost
+//! without any error. A node therefore looks for such processes before it replaces or removes a
+//! folder. The search reads `/proc`, and finds nothing on systems other than Linux.
 
-use std::{fs, io, path::Path, process, thread, time::Duration};
+use std::{
+    fs, io,
+    path::{Path, PathBuf},
+    process, thread,
+    time::Duration,
+};
 
 /// Time in which a process that is ending closes its files.
 const CLOSE_TIME: Duration = Duration::from_millis(500);
@@ -18,47 +27,79 @@ pub fn check_none_in(dir: &Path) -> io::Result<()> {
         return Ok(());
     }
 
+    // The writer may be about to exit, so it gets a moment before the check fails.
     thread::sleep(CLOSE_TIME);
-    find(&dir).map_or(Ok(()), |problem| Err(io::Error::new(io::ErrorKind::ResourceBusy, problem)))
+    match find(&dir) {
+        Some(problem) => Err(io::Error::new(io::ErrorKind::ResourceBusy, problem)),
+        None => Ok(()),
+    }
 }
 
 /// Returns `true` if a process would still reach `dir` after a rename: it has its current folder
 /// there, or may have it mounted. Blocks.
 ///
-/// Current folders are as visible as the files of [`check_none_in`].
+/// As in [`check_none_in`], only `root` sees the current folders of other users' processes.
 #[must_use]
 pub fn is_entered(dir: &Path) -> bool {
     let Ok(dir) = dir.canonicalize() else { return false };
-    // The source of a mount is listed relative to its file system, see `proc_pid_mountinfo(5)`.
-    let tail = dir.ancestors().nth(2).and_then(|base| dir.strip_prefix(base).ok()).unwrap_or(&dir);
+    let Ok(processes) = fs::read_dir("/proc") else { return false };
 
-    fs::read_dir("/proc").into_iter().flatten().flatten().any(|process| {
+    // The source of a mount is listed relative to its file system (`proc_pid_mountinfo(5)`), so
+    // only the last two components of the path are searched for.
+    let grandparent = dir.ancestors().nth(2);
+    let tail = grandparent.and_then(|base| dir.strip_prefix(base).ok()).unwrap_or(&dir);
+
+    for process in processes.flatten() {
         let mounts = fs::read_to_string(process.path().join("mountinfo")).unwrap_or_default();
-        mounts.contains(&*tail.to_string_lossy())
-            || process.path().join("cwd").read_link().is_ok_and(|cwd| cwd.starts_with(&dir))
-    })
-}
+        if mounts.contains(&*tail.to_string_lossy()) {
+            return true;
+        }
 
-/// Describes a writer. The mode of a link in `fd` is that of the open file, see `proc_pid_fd(5)`.
-fn find(dir: &Path) -> Option<String> {
-    for entry in fs::read_dir("/proc").ok()?.flatten() {
-        let id = entry.file_name().to_str().and_then(|name| name.parse::<u32>().ok());
-        let Some(id) = id.filter(|id| *id != process::id()) else { continue };
-
-        for link in fs::read_dir(entry.path().join("fd")).into_iter().flatten().flatten() {
-            if let Ok(file) = link.path().read_link()
-                && file.starts_with(dir)
-                && file.is_file()
-                && link.metadata().is_ok_and(|metadata| !metadata.permissions().readonly())
-            {
-                let name = fs::read_to_string(entry.path().join("comm")).unwrap_or_default();
-                return Some(format!(
-                    "{} (process {id}) is writing to {}; let it finish, or close it",
-                    name.trim(),
-                    file.strip_prefix(dir).unwrap_or(&file).display()
-                ));
-            }
+        if let Ok(cwd) = process.path().join("cwd").read_link()
+            && cwd.starts_with(&dir)
+        {
+            return true;
         }
     }
+
+    false
+}
+
+/// Finds another process that writes to a file below `dir`, and describes it for the user.
+fn find(dir: &Path) -> Option<String> {
+    for entry in fs::read_dir("/proc").ok()?.flatten() {
+        let Ok(id) = entry.file_name().to_string_lossy().parse::<u32>() else { continue };
+        if id == process::id() {
+            continue;
+        }
+
+        if let Some(file) = written_file(&entry.path(), dir) {
+            let name = fs::read_to_string(entry.path().join("comm")).unwrap_or_default();
+            return Some(format!(
+                "{} (process {id}) is writing to {}; let it finish, or close it",
+                name.trim(),
+                file.strip_prefix(dir).unwrap_or(&file).display()
+            ));
+        }
+    }
+
+    None
+}
+
+/// Returns a file below `dir` that a process has open for writing. `process_dir` is the folder of
+/// that process in `/proc`.
+fn written_file(process_dir: &Path, dir: &Path) -> Option<PathBuf> {
+    for link in fs::read_dir(process_dir.join("fd")).ok()?.flatten() {
+        let Ok(file) = link.path().read_link() else { continue };
+        if !file.starts_with(dir) || !file.is_file() {
+            continue;
+        }
+
+        // The mode of the link tells how the file was opened, see `proc_pid_fd(5)`.
+        if link.metadata().is_ok_and(|metadata| !metadata.permissions().readonly()) {
+            return Some(file);
+        }
+    }
+
     None
 }
