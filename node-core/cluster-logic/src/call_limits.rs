@@ -15,11 +15,12 @@
 //! - **Q3 Open.** An open breaker admits no calls before its recovery time, and then a limited
 //!   number of concurrent probes. The breaker closes after the configured successes, and reopens at
 //!   one failure.
-//! - **Q4 First in, first out.** Running and queued calls of an agent stay within the limits of its bulkhead,
-//!   and the longest-waiting call runs next.
+//! - **Q4 First in, first out.** Running and queued calls of an agent stay within the limits of its
+//!   bulkhead, and the longest-waiting call runs next.
 //! - **Q5 Bounded.** All state is bounded, and a call refused at a bound gets an error.
 //!
-//! Checked by `call_limits/tests`, and with whole nodes by `node-core/node/src/call_limits/tests.rs`.
+//! Checked by `call_limits/tests`, and with whole nodes by
+//! `node-core/node/src/call_limits/tests.rs`.
 //!
 //! # Out of scope
 //!

@@ -1,8 +1,8 @@
 //! Cluster state: a replicated state machine for all services that need consensus.
 //!
 //! [`ClusterState::apply`] applies committed log entries in order, and passes each to the service
-//! concerned: nodes that applied the same entries hold the same [`ClusterState`]. The Raft group orders
-//! the entries; this module does not know the group.
+//! concerned. Nodes that applied the same entries hold the same [`ClusterState`]. The Raft group
+//! orders the entries; this module knows nothing about that group.
 //!
 //! # Invariants
 //!

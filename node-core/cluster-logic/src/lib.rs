@@ -1,8 +1,8 @@
 //! Replicated state machine behind the Raft log.
 //!
 //! [`ClusterState`](cluster_state::ClusterState) applies the committed entries, and passes each to
-//! the service concerned. All state follows from the entries alone: there is no I/O, no clock and no
-//! source of randomness, so nodes that applied the same entries hold the same state.
+//! the service concerned. All state follows from the entries alone: there is no I/O, no clock and
+//! no source of randomness, so nodes that applied the same entries hold the same state.
 //!
 //! # Example
 //!

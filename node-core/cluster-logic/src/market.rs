@@ -3,6 +3,9 @@
 //! [`Economics`] is a deterministic state machine: nodes that applied the same entries hold the
 //! same balances, holds, open auctions and outcomes.
 //!
+//! A *hold* reserves credits for one purpose, such as a bid, by moving them to the *escrow*
+//! account. The *steward* of an auction or hold is the live member that is selected to act for it.
+//!
 //! # Invariants
 //!
 //! - **$1 Conserved.** After every entry the balances of all accounts add up to zero. Only
@@ -16,17 +19,18 @@
 //! - **$5 Own accounts only.** A node spends from its owner's account and from those of its agents.
 //!   Only the node of an agent's latest known instance acts for the agent.
 //! - **$6 Paid as served.** The holder of a reservation pays for the reported part of the span in
-//!   which the target was available, and for half of a rest that the holder gives up.
+//!   which the target was available, and for half of any remaining time that the holder gives up.
 //! - **$7 One holder.** No two reservations of one target overlap.
 //!
 //! Checked by `market/tests` against models with random seeds, and by the simulation `market`.
 //!
 //! # Authorization
 //!
-//! The fabric authenticates the proposing node. For each agent the log knows the latest instance
+//! The network authenticates the proposing node. For each agent the log knows the latest instance
 //! that made a request: requests of an earlier instance, or of another node for the same instance,
-//! are rejected. The leader accepts requests of an agent only from the node that runs the agent. To
-//! close the account of an agent, the leader compares the owner with the specification. The
+//! are rejected. The leader accepts requests of an agent only from the node that runs the agent.
+//!
+//! To close the account of an agent, the leader compares the owner with the specification. The
 //! capability required by an auction is checked only by the node of the agent, before the proposal.
 //!
 //! # Out of scope

@@ -9,8 +9,8 @@
 //! # Invariants
 //!
 //! - **X1 One holder.** A name is held by one node, under one lease.
-//! - **X2 Tied to the lease.** A name is held only while the lease of its claim is active in the same
-//!   log; the lease of an earlier incarnation of a node holds nothing in a later incarnation.
+//! - **X2 Tied to the lease.** A name is held only while the lease of its claim is active in the
+//!   same log; the lease of an earlier incarnation of a node holds nothing in a later incarnation.
 //! - **X3 Fenced.** Each name is granted with a fencing token greater than every earlier token: the
 //!   cluster revision of the grant. Changes and releases under an expired token are rejected.
 //! - **X4 Bounded.** The number of names and the size of their metadata are limited; a request
@@ -21,8 +21,8 @@
 //! # Out of scope
 //!
 //! The node decides for how long it may use a name, in
-//! [`cluster_state::LeaseUpdate`](crate::cluster_state::LeaseUpdate) and `name_registry/grants.rs`. The
-//! Raft leader times the leases, and proposes their expiry.
+//! [`cluster_state::LeaseUpdate`](crate::cluster_state::LeaseUpdate) and `name_registry/grants.rs`.
+//! The Raft leader times the leases, and proposes their expiry.
 
 mod command;
 mod table;

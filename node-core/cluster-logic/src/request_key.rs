@@ -1,4 +1,7 @@
 //! Idempotency keys of requests.
+//!
+//! A client that gets no response cannot know whether its request was applied. If the request has a
+//! key, the client can safely send it again, even to another node.
 
 use std::fmt;
 
@@ -24,7 +27,11 @@ impl IdempotencyKey {
     /// range.
     #[must_use]
     pub fn new(text: &str) -> Option<Self> {
-        (1..=Self::MAX_LEN).contains(&text.len()).then(|| Self(text.to_owned()))
+        if text.is_empty() || text.len() > Self::MAX_LEN {
+            return None;
+        }
+
+        Some(Self(text.to_owned()))
     }
 }
 
@@ -38,5 +45,6 @@ impl fmt::Display for IdempotencyKey {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestKey {
     pub(crate) key: IdempotencyKey,
+    /// Tells a retry apart from a different request that reuses the key.
     pub(crate) digest: [u8; 16],
 }

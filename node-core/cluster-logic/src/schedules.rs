@@ -1,8 +1,8 @@
 //! Schedules: tasks that are submitted at planned times.
 //!
-//! The cron line and the time zone of a schedule determine its planned times. The steward of
-//! [`Schedules::STEWARD_KEY`] computes them, and proposes each one when it is due. The log accepts a
-//! planned time once, and submits the task in the same entry.
+//! The cron line and the time zone of a schedule determine its planned times. The *steward*, the
+//! member that [`Schedules::STEWARD_KEY`] selects, computes them and proposes each when it is due.
+//! The log accepts a planned time once, and submits the task in the same entry.
 //!
 //! # Invariants
 //!

@@ -2,8 +2,8 @@
 //!
 //! A session asks its participants in one or more rounds, collects the responses, and ends with a
 //! result. The log contains all input of the result: participants, options, responses with their
-//! authors, failures, and the end. The steward of the session sends the questions; a new steward
-//! continues from the state in the log.
+//! authors, failures, and the end. The *steward* of the session, the member that is selected to act
+//! for it, sends the questions; a new steward continues from the state in the log.
 //!
 //! # Invariants
 //!
@@ -11,9 +11,9 @@
 //!   is final.
 //! - **K2 One answer.** In each round, only the first answer of a participant in the log counts.
 //!   Repeated submissions, by any node, neither lose nor duplicate an answer.
-//! - **K3 Own answers.** An answer counts only for its author. It is rejected if the author is not a
-//!   participant, if its epoch is lower than that of the known agent instance, or if it comes from
-//!   a node other than the one on which that instance runs.
+//! - **K3 Own answers.** An answer counts only for its author. It is rejected if the author is not
+//!   a participant, if it comes from an older instance of the agent than the known instance, or if
+//!   it comes from a node on which the known instance does not run.
 //! - **K4 Early only if safe.** A session ends before all answers have arrived only if no missing
 //!   answer can change the result.
 //! - **K5 Bounded.** Running sessions, their answers and the kept history are limited; a request
@@ -22,8 +22,8 @@
 //!   fair.
 //! - **K7 People answer for themselves.** The response of a person is the answer to a question to
 //!   people, which is open exactly while the session awaits that person.
-//! - **K8 People decide.** A round that asks people has no result without the answer of one of them,
-//!   and no answer of a model or an agent turns their rejection into an approval.
+//! - **K8 People decide.** A round that asks people has no result unless one of them answers, and
+//!   no answer of a model or an agent turns their rejection into an approval.
 //!
 //! Checked by `sessions/tests`, simulation `sessions`, and `tests/cluster/sessions.rs`.
 //!

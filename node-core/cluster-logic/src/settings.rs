@@ -2,15 +2,17 @@
 //!
 //! The schema defines the purpose, the values and the scope of each setting. Values for the cluster
 //! or for a node are replicated through the log ([`Settings::apply`]). The settings file of a node
-//! ranks below them and runtime overrides above; the highest layer takes effect ([`SettingSources`]).
+//! ranks below them and runtime overrides above; the highest layer takes effect
+//! ([`SettingSources`]).
 //!
 //! # Invariants
 //!
 //! - **T1 All or nothing.** The changes of a command are applied together or not at all, and form
 //!   one version.
-//! - **T2 Same validation.** Every node validates the value of a known key by the same schema, whichever node
-//!   proposed it. An unknown key, set by a newer version of Covey, is stored and shown but never
-//!   applied. The bounds of a key therefore never change: different bounds require a new key.
+//! - **T2 Same validation.** Every node validates the value of a known key by the same schema,
+//!   whichever node proposed it. An unknown key, set by a newer version of Covey, is stored and
+//!   shown but never applied. The bounds of a key therefore never change: different bounds require
+//!   a new key.
 //! - **T3 Rollback.** A single command restores any version in the history.
 //! - **T4 Bounded.** Keys, values, changes per command and versions are limited; a request beyond a
 //!   limit returns an error.

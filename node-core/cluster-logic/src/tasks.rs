@@ -1,9 +1,11 @@
 //! Task queues: distribution of tasks to agents with the required capabilities.
 //!
 //! Tasks that require the same capabilities form one queue. All state follows from the Raft log
-//! ([`Tasks`]): a task is accepted once its submission is committed, and ends once. An assignment
-//! is committed before the agent is called, so a new steward of the queue calls the same agent
-//! again instead of a second agent. A [`Pool`] selects the agent by one of the [`StrategyKind`]s.
+//! ([`Tasks`]): a task is accepted once its submission is committed, and ends once.
+//!
+//! Each queue has a *steward*: the node that currently assigns its tasks and calls the agents. An
+//! assignment is committed before the agent is called, so a new steward calls the same agent again
+//! instead of a second agent. A [`Pool`] selects the agent by one of the [`StrategyKind`]s.
 //!
 //! # Invariants
 //!

@@ -1,4 +1,9 @@
 //! Circuit breaker for the calls of one agent.
+//!
+//! A *closed* breaker admits calls and counts their results. After too many failures it *opens*,
+//! and refuses all calls for a recovery time. It is then *half-open*: it admits a few calls as
+//! *probes*, and closes or reopens depending on their results. Every calling node has its own
+//! breaker for an agent, and the nodes tell each other about state changes.
 
 use std::time::Duration;
 
@@ -27,10 +32,13 @@ pub struct BreakerRule {
 /// Circuit breaker of one agent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Breaker {
+    /// Node that owns this breaker.
     me: NodeId,
     state: State,
+    /// Recent results of calls, counted while the breaker is closed.
     window: CallWindow,
-    /// Number of the half-open trial, which identifies its probes.
+    /// Number of the latest half-open phase. Probes carry it, so that a late result from an earlier
+    /// phase is ignored.
     trial: u64,
 }
 
@@ -131,16 +139,20 @@ impl Breaker {
         now: Instant,
         rule: &BreakerRule,
     ) -> Result<(CallPass, Option<BreakerChange>), OpenPeriod> {
+        // The breaker may have been disabled while it was open.
         if rule.failures == 0 {
             self.state = State::Closed;
         }
+
         match &mut self.state {
             State::Closed => Ok((CallPass::Regular, None)),
             State::Open(opened) if now < opened.until => Err(*opened),
             State::Open(opened) => {
+                // The recovery time is over, and this call becomes the first probe.
                 let opened = *opened;
                 self.trial += 1;
                 self.state = State::HalfOpen { opened, probing: 1, passed: 0 };
+
                 let change = BreakerChange::Probing { lasts_ms: millis(rule.recovery) };
                 Ok((CallPass::Probe { trial: self.trial }, Some(change)))
             }
@@ -148,23 +160,24 @@ impl Breaker {
                 if *probing >= rule.probes {
                     return Err(*opened);
                 }
+
                 *probing += 1;
                 Ok((CallPass::Probe { trial: self.trial }, None))
             }
         }
     }
 
-    /// Checks an admitted call again after a wait.
+    /// Checks an admitted call again after a wait, during which the breaker may have opened.
     ///
     /// # Errors
     ///
     /// [`OpenPeriod`] if the breaker is open.
     pub fn recheck(&self, pass: CallPass) -> Result<(), OpenPeriod> {
-        match (self.state, pass) {
-            (State::Open(opened) | State::HalfOpen { opened, .. }, CallPass::Regular) => {
+        match self.state {
+            State::Open(opened) | State::HalfOpen { opened, .. } if pass == CallPass::Regular => {
                 Err(opened)
             }
-            (State::Closed | State::Open(_) | State::HalfOpen { .. }, _) => Ok(()),
+            _ => Ok(()),
         }
     }
 
@@ -181,24 +194,21 @@ impl Breaker {
             (State::HalfOpen { opened, probing, passed }, CallPass::Probe { trial })
                 if trial == self.trial =>
             {
-                let probing = probing.saturating_sub(1);
-                match result {
+                let passed = match result {
                     CallResult::Failed => return Some(self.open(now, rule)),
-                    CallResult::Succeeded if passed + 1 >= rule.successes => {
-                        self.close();
-                        return Some(BreakerChange::Closed);
-                    }
-                    CallResult::Succeeded => {
-                        self.state = State::HalfOpen { opened, probing, passed: passed + 1 };
-                    }
-                    CallResult::Inconclusive => {
-                        self.state = State::HalfOpen { opened, probing, passed }
-                    }
+                    CallResult::Succeeded => passed + 1,
+                    CallResult::Inconclusive => passed,
+                };
+                if result == CallResult::Succeeded && passed >= rule.successes {
+                    self.close();
+                    return Some(BreakerChange::Closed);
                 }
+
+                self.state = State::HalfOpen { opened, probing: probing.saturating_sub(1), passed };
                 None
             }
-            // Calls admitted before the last state change are no new evidence.
-            (State::Closed | State::Open(_) | State::HalfOpen { .. }, _) => None,
+            // A call that was admitted before the last state change says nothing new.
+            _ => None,
         }
     }
 
@@ -212,16 +222,22 @@ impl Breaker {
         if rule.failures == 0 || result == CallResult::Inconclusive {
             return None;
         }
+
         let failed = result == CallResult::Failed;
         self.window.add(now, rule.window, failed);
         if !failed {
             return None;
         }
-        let (passed, failed) = self.window.count(now);
-        let total = u64::from(passed) + u64::from(failed);
-        let should_open = failed >= rule.failures
-            && u64::from(failed) * 100 >= total.saturating_mul(u64::from(rule.percent));
-        should_open.then(|| self.open(now, rule))
+
+        let (successes, failures) = self.window.count(now);
+        let total = u64::from(successes) + u64::from(failures);
+        let is_rate_reached =
+            u64::from(failures) * 100 >= total.saturating_mul(u64::from(rule.percent));
+        if failures < rule.failures || !is_rate_reached {
+            return None;
+        }
+
+        Some(self.open(now, rule))
     }
 
     /// Applies a state change from another node.
@@ -234,21 +250,20 @@ impl Breaker {
         if rule.failures == 0 {
             return;
         }
+
         let RemoteBreakerChange { from: by, change } = remote_change;
-        let recovery_time = |ms: u32| Duration::from_millis(ms.into()).min(MAX_RECOVERY);
         match (change, self.state) {
             (BreakerChange::Closed, _) => self.close(),
             (BreakerChange::Opened { lasts_ms }, State::Closed | State::HalfOpen { .. }) => {
-                // Wait longer than the node that opened the breaker, so that it probes first.
-                let until = now + recovery_time(lasts_ms).mul_f64(REMOTE_RECOVERY_FACTOR);
+                let until = now + remote_recovery_time(lasts_ms);
                 self.state = State::Open(OpenPeriod { by, since: now, until });
             }
             (
                 BreakerChange::Opened { lasts_ms } | BreakerChange::Probing { lasts_ms },
                 State::Open(OpenPeriod { since, until, .. }),
             ) => {
-                let until =
-                    until.max(now + recovery_time(lasts_ms).mul_f64(REMOTE_RECOVERY_FACTOR));
+                // Another node can extend the open period, but never shorten it.
+                let until = until.max(now + remote_recovery_time(lasts_ms));
                 self.state = State::Open(OpenPeriod { by, since, until });
             }
             // Two nodes may probe concurrently before either receives the other's message.
@@ -256,9 +271,10 @@ impl Breaker {
         }
     }
 
-    /// Closes the breaker.
+    /// Closes the breaker, and forgets the results of earlier calls.
     pub fn close(&mut self) {
-        *self = Self { trial: self.trial, ..Self::new(self.me) };
+        self.state = State::Closed;
+        self.window = CallWindow::default();
     }
 
     /// Returns the state at `now`.
@@ -290,8 +306,9 @@ impl Breaker {
 
     fn open(&mut self, now: Instant, rule: &BreakerRule) -> BreakerChange {
         let opened = OpenPeriod { by: self.me, since: now, until: now + rule.recovery };
-        *self = Self { trial: self.trial, ..Self::new(self.me) };
         self.state = State::Open(opened);
+        self.window = CallWindow::default();
+
         BreakerChange::Opened { lasts_ms: millis(rule.recovery) }
     }
 }
@@ -302,6 +319,12 @@ const REMOTE_RECOVERY_FACTOR: f64 = 1.5;
 
 /// Maximum time for which another node can keep this breaker open.
 const MAX_RECOVERY: Duration = Duration::from_hours(1);
+
+/// Returns the time for which this breaker stays open if another node reports `lasts_ms`.
+fn remote_recovery_time(lasts_ms: u32) -> Duration {
+    let reported = Duration::from_millis(lasts_ms.into());
+    reported.min(MAX_RECOVERY).mul_f64(REMOTE_RECOVERY_FACTOR)
+}
 
 fn millis(span: Duration) -> u32 {
     u32::try_from(span.as_millis()).unwrap_or(u32::MAX)

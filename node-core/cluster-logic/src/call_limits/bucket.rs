@@ -1,4 +1,7 @@
-//! Token bucket.
+//! Token bucket, on which both node rates and cluster rates are built.
+//!
+//! Each call takes one token. Tokens are refilled at a steady rate, up to the *burst*. The bucket
+//! does not store its [`Quota`], which the caller passes to each operation.
 
 use std::time::Duration;
 
@@ -10,6 +13,7 @@ use serde::{Deserialize, Serialize};
 pub struct Quota {
     /// Number of tokens per period.
     pub count: u32,
+    /// Length of the period.
     pub per: Duration,
     /// Maximum number of tokens at once.
     pub burst: u32,
@@ -43,6 +47,7 @@ impl Quota {
     #[must_use]
     pub fn share(&self, parties: u32) -> Self {
         let parties = parties.max(1);
+        // The period is stretched, because dividing a small count would round it down to zero.
         Self {
             count: self.count,
             per: self.per.saturating_mul(parties),
@@ -56,23 +61,30 @@ impl Bucket {
     pub fn take(&mut self, now: u64, quota: &Quota, want: u32) -> u32 {
         let count = want.min(self.available(now, quota));
         if count > 0 {
+            // Taking tokens postpones the time at which the bucket is full again.
             let cost = quota.interval().saturating_mul(count.into());
             self.full_at = self.full_at.max(now).saturating_add(cost);
         }
+
         count
     }
 
     /// Returns unused tokens to the bucket.
     pub fn return_tokens(&mut self, quota: &Quota, count: u32) {
-        self.full_at = self.full_at.saturating_sub(quota.interval().saturating_mul(count.into()));
+        let refund = quota.interval().saturating_mul(count.into());
+        self.full_at = self.full_at.saturating_sub(refund);
     }
 
     /// Returns the number of available tokens.
     #[must_use]
     pub fn available(&self, now: u64, quota: &Quota) -> u32 {
+        // An empty bucket would be full after `burst_nanos`. Each interval by which this bucket is
+        // full earlier than that stands for one token.
         let burst_nanos = quota.interval().saturating_mul(quota.burst.into());
         let available_nanos = now.saturating_add(burst_nanos).saturating_sub(self.full_at.max(now));
-        u32::try_from(available_nanos / quota.interval()).unwrap_or(u32::MAX).min(quota.burst)
+
+        let tokens = u32::try_from(available_nanos / quota.interval()).unwrap_or(u32::MAX);
+        tokens.min(quota.burst)
     }
 
     /// Returns the time until the next token; zero if one is available.

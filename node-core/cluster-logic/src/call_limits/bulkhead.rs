@@ -1,4 +1,7 @@
 //! Bulkhead: limit on the concurrent calls of one agent, with a queue.
+//!
+//! The limit keeps one slow agent from tying up all the resources of its callers. This module only
+//! counts and orders the calls. The owner of the bulkhead makes them wait, and wakes them.
 
 use std::{collections::VecDeque, time::Duration};
 
@@ -22,7 +25,7 @@ pub struct Bulkhead<W> {
 }
 
 /// Position in the queue.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct QueueTicket(u64);
 
 /// Result of [`Bulkhead::enter`].
@@ -59,20 +62,25 @@ impl<W> Bulkhead<W> {
         waiter: impl FnOnce() -> W,
     ) -> Result<BulkheadEntry, BulkheadFull> {
         let (running, queued) = self.counts();
+
+        // A new call must not overtake queued calls, even if a slot is free (Q4).
         if queued == 0 && running < rule.concurrency {
             self.running += 1;
             return Ok(BulkheadEntry::Runs);
         }
+
         if queued >= rule.queue {
             return Err(BulkheadFull { running, queued });
         }
+
         let ticket = QueueTicket(self.next_ticket);
         self.next_ticket += 1;
         debug_assert!(
-            self.queue.back().is_none_or(|(last, _)| last.0 < ticket.0),
+            self.queue.back().is_none_or(|(last_ticket, _)| *last_ticket < ticket),
             "Q4: the queue is out of order"
         );
         self.queue.push_back((ticket, waiter()));
+
         Ok(BulkheadEntry::Waits(ticket))
     }
 
@@ -86,6 +94,7 @@ impl<W> Bulkhead<W> {
         if self.running >= rule.concurrency {
             return None;
         }
+
         let (_, waiter) = self.queue.pop_front()?;
         self.running += 1;
         Some(waiter)

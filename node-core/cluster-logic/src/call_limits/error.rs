@@ -1,4 +1,4 @@
-//! Errors of guards.
+//! Errors for calls that a *guard* refuses: a rate limit, a circuit breaker or a bulkhead.
 
 use covey_types::ids::{Name, NodeId};
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,9 @@
 //! Rate limiter of one node.
+//!
+//! A *node rate* is simply a local token bucket. The bucket of a *cluster rate* is replicated by
+//! Raft, and a round of consensus for every call would be too slow. The limiter therefore draws
+//! tokens in batches that grow with the demand, and spends them locally until they expire. It sends
+//! no requests itself: [`TokenDecision::Draw`] asks its caller to do so.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -12,7 +17,15 @@ use crate::call_limits::{
 /// Rate limiter of one node, with a count per rule and caller.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Limiter {
-    counts: BTreeMap<(String, Option<Name>), RateCount>,
+    counts: BTreeMap<CountKey, RateCount>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct CountKey {
+    /// Operation as written in the rule, which identifies the rule.
+    operation: String,
+    /// Caller; `None` if all callers share the count.
+    actor: Option<Name>,
 }
 
 /// Count of one rule, for a single caller or for all.
@@ -36,12 +49,19 @@ struct GrantedTokens {
     exhausted_until: Instant,
     /// End of the period in which this node's own share applies, for lack of a majority.
     no_majority_until: Instant,
-    /// Start and size of the pending request.
-    pending_request: Option<(Instant, u32)>,
+    pending_request: Option<PendingDraw>,
     /// Number of calls that wait for the pending request.
     waiting: u32,
     /// Calls admitted since the last request.
     used: u32,
+}
+
+/// Request for tokens that the Raft group has not answered yet.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct PendingDraw {
+    since: Instant,
+    /// Number of tokens requested.
+    want: u32,
 }
 
 /// Decision on a call.
@@ -107,11 +127,13 @@ impl Limiter {
             let retry = Self::TOKEN_GRANT_TTL;
             return TokenDecision::Limited(RateLimited { retry, shortage: Shortage::Room });
         }
+
         let count = self.counts.entry(key(rule, actor)).or_default();
         let decision = match rule.scope {
             RateScope::Node => count.take_local(now, &rule.quota),
             RateScope::Cluster(policy) => count.take_granted(now, &rule.quota, policy, parties),
         };
+
         match decision {
             TokenDecision::Passed => count.passed += 1,
             TokenDecision::Limited(_) => count.refused += 1,
@@ -131,21 +153,26 @@ impl Limiter {
     ) {
         let Some(count) = self.counts.get_mut(&key(rule, actor)) else { return };
         let tokens = &mut count.grant;
-        let requested = tokens.pending_request.map_or(1, |(_, want)| want);
+        let requested = tokens.pending_request.take().map_or(1, |request| request.want);
+
         // The waiting calls retry now. `used` is seeded so that the next request asks for about as
         // many tokens as there were waiting calls.
-        (tokens.pending_request, tokens.waiting, tokens.used) =
-            (None, 0, tokens.waiting / QUOTA_REQUEST_FACTOR);
-        match grant {
-            Some(TokenGrant { count, next }) => {
-                // The grant was issued after `since`, so the expiry is conservative.
-                (tokens.count, tokens.expires) = (count, since + Self::TOKEN_GRANT_TTL);
-                tokens.no_majority_until = Instant::default();
-                if count < requested {
-                    tokens.exhausted_until = now + next.max(Self::QUOTA_REQUEST_INTERVAL);
-                }
-            }
-            None => tokens.no_majority_until = now + Self::NO_MAJORITY_RETRY,
+        tokens.used = tokens.waiting / QUOTA_REQUEST_FACTOR;
+        tokens.waiting = 0;
+
+        let Some(grant) = grant else {
+            tokens.no_majority_until = now + Self::NO_MAJORITY_RETRY;
+            return;
+        };
+
+        tokens.count = grant.count;
+        // The grant was issued after `since`, so the expiry is conservative.
+        tokens.expires = since + Self::TOKEN_GRANT_TTL;
+        tokens.no_majority_until = Instant::default();
+
+        // A short grant means that the cluster's bucket is empty, so asking again must wait.
+        if grant.count < requested {
+            tokens.exhausted_until = now + grant.next.max(Self::QUOTA_REQUEST_INTERVAL);
         }
     }
 
@@ -154,6 +181,7 @@ impl Limiter {
     pub fn return_tokens(&mut self, now: Instant, rule: &RateRule, actor: Option<&Name>) {
         let Some(count) = self.counts.get_mut(&key(rule, actor)) else { return };
         count.passed = count.passed.saturating_sub(1);
+
         let grant = &mut count.grant;
         if rule.scope == RateScope::Node {
             count.bucket.return_tokens(&rule.quota, 1);
@@ -167,10 +195,13 @@ impl Limiter {
 
     /// Resets a rate: clears the bucket of this node, and its tokens of a cluster rate.
     pub fn reset(&mut self, reset: &RateReset) {
-        let is_affected = |(operation, actor): &(String, Option<Name>)| {
-            *operation == reset.operation && (reset.actor.is_none() || *actor == reset.actor)
-        };
-        for (_, count) in self.counts.iter_mut().filter(|(key, _)| is_affected(key)) {
+        for (key, count) in &mut self.counts {
+            let covers_actor = reset.actor.is_none() || key.actor == reset.actor;
+            if key.operation != reset.operation || !covers_actor {
+                continue;
+            }
+
+            // A reset neither answers a pending request nor brings back the majority.
             let GrantedTokens { pending_request, waiting, no_majority_until, .. } = count.grant;
             count.bucket = Bucket::default();
             count.grant = GrantedTokens {
@@ -188,9 +219,10 @@ impl Limiter {
         now: Instant,
         rule: &'a RateRule,
     ) -> impl Iterator<Item = (Option<&'a Name>, CallerCounters)> {
-        let rule_counts =
-            self.counts.iter().filter(|((operation, _), _)| *operation == rule.operation);
-        rule_counts.map(move |((_, actor), count)| (actor.as_ref(), count.counters(now, rule)))
+        self.counts
+            .iter()
+            .filter(|(key, _)| key.operation == rule.operation)
+            .map(move |(key, count)| (key.actor.as_ref(), count.counters(now, rule)))
     }
 
     /// Returns `true` if the caller can be tracked; evicts idle callers at the limit.
@@ -198,6 +230,7 @@ impl Limiter {
         if self.counts.len() < Self::CAPACITY || self.counts.contains_key(&key(rule, actor)) {
             return true;
         }
+
         self.counts.retain(|_, count| !count.is_idle(now));
         self.counts.len() < Self::CAPACITY
     }
@@ -207,19 +240,22 @@ impl Limiter {
 /// callers thus hold few tokens that other nodes need, and frequent callers soon need few requests.
 const QUOTA_REQUEST_FACTOR: u32 = 2;
 
-fn key(rule: &RateRule, actor: Option<&Name>) -> (String, Option<Name>) {
-    (rule.operation.clone(), actor.cloned())
+fn key(rule: &RateRule, actor: Option<&Name>) -> CountKey {
+    CountKey { operation: rule.operation.clone(), actor: actor.cloned() }
 }
 
+/// Converts a time in microseconds to the nanoseconds in which a bucket counts.
 fn nanos(now: Instant) -> u64 {
     now.0.saturating_mul(1_000)
 }
 
 impl RateCount {
+    /// Takes a token from this node's own bucket.
     fn take_local(&mut self, now: Instant, quota: &Quota) -> TokenDecision {
         if self.bucket.take(nanos(now), quota, 1) == 1 {
             return TokenDecision::Passed;
         }
+
         let retry = self.bucket.next(nanos(now), quota);
         TokenDecision::Limited(RateLimited { retry, shortage: Shortage::Rate })
     }
@@ -239,6 +275,8 @@ impl RateCount {
             self.last_share = None;
             return TokenDecision::Passed;
         }
+
+        // The last request found no majority, so the rule's policy decides for a while.
         if now < tokens.no_majority_until {
             return match policy {
                 NoMajorityPolicy::Open => {
@@ -255,31 +293,39 @@ impl RateCount {
                 }
             };
         }
+
         if now < tokens.exhausted_until {
             let retry = tokens.exhausted_until.since(now);
             return TokenDecision::Limited(RateLimited { retry, shortage: Shortage::Rate });
         }
-        if tokens
-            .pending_request
-            .is_some_and(|(since, _)| now.since(since) < Limiter::QUOTA_REQUEST_TIMEOUT)
+
+        // One request at a time is enough: its grant serves the waiting calls too.
+        if let Some(request) = tokens.pending_request
+            && now.since(request.since) < Limiter::QUOTA_REQUEST_TIMEOUT
         {
             tokens.waiting = tokens.waiting.saturating_add(1);
             return TokenDecision::Wait;
         }
+
         // After a long pause, the earlier use says nothing about the demand.
         if now.since(tokens.expires) > Limiter::TOKEN_GRANT_TTL {
             tokens.used = 0;
         }
-        let want = tokens.used.saturating_mul(QUOTA_REQUEST_FACTOR).saturating_add(1);
-        let want =
-            want.min(quota.refilled_within(Limiter::TOKEN_GRANT_TTL).max(1)).min(quota.burst);
-        (tokens.pending_request, tokens.used) = (Some((now, want)), 0);
+
+        // Tokens that expire here are lost to the other nodes, so the batch is capped.
+        let demand = tokens.used.saturating_mul(QUOTA_REQUEST_FACTOR).saturating_add(1);
+        let max_batch = quota.refilled_within(Limiter::TOKEN_GRANT_TTL).min(quota.burst);
+        let want = demand.min(max_batch);
+
+        tokens.pending_request = Some(PendingDraw { since: now, want });
+        tokens.used = 0;
         TokenDecision::Draw(TokenDraw { want })
     }
 
     fn counters(&self, now: Instant, rule: &RateRule) -> CallerCounters {
         let Self { bucket, grant: tokens, passed, refused, .. } = *self;
         let no_majority = now < tokens.no_majority_until;
+
         let (remaining, next) = match rule.scope {
             RateScope::Node => {
                 (bucket.available(nanos(now), &rule.quota), bucket.next(nanos(now), &rule.quota))
@@ -289,10 +335,12 @@ impl RateCount {
             }
             RateScope::Cluster(_) => (0, tokens.exhausted_until.since(now)),
         };
+
         let full_in = bucket.full_in(nanos(now));
         CallerCounters { remaining, next, full_in, passed, refused, no_majority }
     }
 
+    /// Returns `true` if a fresh count would limit the caller equally, so this one can be evicted.
     fn is_idle(&self, now: Instant) -> bool {
         let GrantedTokens { expires, exhausted_until, no_majority_until, pending_request, .. } =
             self.grant;
@@ -300,6 +348,7 @@ impl RateCount {
             && exhausted_until <= now
             && no_majority_until <= now
             && pending_request.is_none();
+
         self.bucket.is_full(nanos(now)) && is_grant_idle
     }
 }

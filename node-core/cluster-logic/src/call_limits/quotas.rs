@@ -1,4 +1,8 @@
 //! Replicated state of cluster-wide rate limits.
+//!
+//! The limiter of each node draws batches of tokens from these buckets through the Raft log. Resets
+//! pass through the log too. They are numbered and kept for a while, so that every node can apply
+//! them to its own limiter.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -17,7 +21,9 @@ use crate::call_limits::{Bucket, Quota};
 /// period stay within the rate.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Quotas {
+    /// Latest Raft clock, in nanoseconds.
     clock: u64,
+    /// Buckets by their [`rate_key`]. A missing bucket is full.
     buckets: BTreeMap<String, Bucket>,
     /// Number of the last reset.
     reset: u64,
@@ -100,14 +106,18 @@ impl Quotas {
         if key.len() > Self::MAX_KEY_BYTES {
             return Err(QuotaError::Long { capacity: Self::MAX_KEY_BYTES });
         }
+
         self.clock = self.clock.max(*clock);
         let now = self.clock;
+
+        // A full bucket equals a missing one, so it can be dropped to make room.
         if self.buckets.len() >= Self::CAPACITY && !self.buckets.contains_key(key) {
             self.buckets.retain(|_, bucket| !bucket.is_full(now));
             if self.buckets.len() >= Self::CAPACITY {
                 return Err(QuotaError::Full { capacity: Self::CAPACITY });
             }
         }
+
         let bucket = self.buckets.entry(key.clone()).or_default();
         let count = bucket.take(now, quota, *want);
         Ok(TokenGrant { count, next: bucket.next(now, quota) })
@@ -135,18 +145,23 @@ impl Quotas {
         if reset.operation.len() > Self::MAX_KEY_BYTES {
             return Err(QuotaError::Long { capacity: Self::MAX_KEY_BYTES });
         }
+
         match &reset.actor {
-            Some(_) => drop(self.buckets.remove(&reset.key())),
+            Some(_) => {
+                self.buckets.remove(&reset.key());
+            }
             None => {
                 let prefix = format!("{} ", reset.operation);
                 self.buckets.retain(|key, _| !key.starts_with(&prefix));
             }
         }
+
         self.reset += 1;
         if self.resets.len() == Self::MAX_RESETS {
             self.resets.pop_front();
         }
         self.resets.push_back(reset);
+
         Ok(self.reset)
     }
 
@@ -158,6 +173,7 @@ impl Quotas {
 
     /// Returns the recent resets after number `last_seen`.
     pub fn resets_after(&self, last_seen: u64) -> impl Iterator<Item = &RateReset> {
+        // Resets are numbered from one, and the oldest may have been dropped from the list.
         let dropped = self.reset.saturating_sub(self.resets.len() as u64);
         let skipped = usize::try_from(last_seen.saturating_sub(dropped)).unwrap_or(usize::MAX);
         self.resets.iter().skip(skipped)

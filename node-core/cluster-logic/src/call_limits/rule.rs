@@ -1,4 +1,7 @@
 //! Rate-limit rules and their text format.
+//!
+//! Users write rules as text, such as `agent.call:* 100/s burst 200; variable.set 10/m cluster`.
+//! This module parses and prints that text, and finds the rules that apply to an operation.
 
 use std::{fmt, str::FromStr, time::Duration};
 
@@ -103,20 +106,31 @@ const MAX_COUNT: u32 = 1_000_000;
 /// Maximum length of an operation in bytes.
 const MAX_OPERATION_BYTES: usize = 128;
 
-/// Parses rules separated by semicolons. A rule consists of an operation, a rate, and options in
-/// any order: `burst` with a number, `cluster`, `open` (`cluster`, with a fallback to equal shares
-/// without a majority), `together`.
+/// Parses rules separated by semicolons. A rule consists of an operation, a rate, and options:
+///
+/// - `burst N` admits up to `N` calls at once.
+/// - `cluster` counts the calls of all nodes together.
+/// - `open` implies `cluster`, and gives each node an equal share while there is no majority.
+/// - `together` counts the calls of all callers together.
 impl FromStr for RateRules {
     type Err = RuleSyntaxError;
 
     fn from_str(text: &str) -> Result<Self, RuleSyntaxError> {
-        let rules = text.split(';').filter(|rule| !rule.trim().is_empty());
-        let rules: Result<Vec<RateRule>, RuleSyntaxError> = rules.map(str::parse).collect();
-        let rules = rules?;
-        let has_duplicate = rules.iter().enumerate().any(|(index, rule)| {
-            rules.iter().take(index).any(|earlier_rule| earlier_rule.operation == rule.operation)
-        });
-        if has_duplicate { Err(RuleSyntaxError) } else { Ok(Self(rules)) }
+        let mut rules: Vec<RateRule> = Vec::new();
+        for rule_text in text.split(';') {
+            if rule_text.trim().is_empty() {
+                continue;
+            }
+
+            // Counts are stored by operation, so two rules for one operation would share a count.
+            let rule: RateRule = rule_text.parse()?;
+            if rules.iter().any(|earlier| earlier.operation == rule.operation) {
+                return Err(RuleSyntaxError);
+            }
+            rules.push(rule);
+        }
+
+        Ok(Self(rules))
     }
 }
 
@@ -129,9 +143,12 @@ impl FromStr for RateRule {
         if operation.len() > MAX_OPERATION_BYTES {
             return Err(RuleSyntaxError);
         }
-        let rate = words.next().and_then(|rate| rate.split_once('/')).ok_or(RuleSyntaxError)?;
-        let count = parse_count(rate.0)?;
-        let (_, per) = PERIODS.iter().find(|(unit, _)| *unit == rate.1).ok_or(RuleSyntaxError)?;
+
+        let rate = words.next().ok_or(RuleSyntaxError)?;
+        let (count_text, unit) = rate.split_once('/').ok_or(RuleSyntaxError)?;
+        let count = parse_count(count_text)?;
+        let (_, per) = PERIODS.iter().find(|(name, _)| *name == unit).ok_or(RuleSyntaxError)?;
+
         let mut burst = count;
         let mut scope = RateScope::Node;
         let mut share = RateSharing::Each;
@@ -146,10 +163,12 @@ impl FromStr for RateRule {
                 _ => return Err(RuleSyntaxError),
             }
         }
+
         Ok(Self { operation, quota: Quota { count, per: *per, burst }, scope, share })
     }
 }
 
+/// Parses a count or a burst, whose digits may be grouped by underscores.
 fn parse_count(text: &str) -> Result<u32, RuleSyntaxError> {
     let number = text.replace('_', "").parse().map_err(|_| RuleSyntaxError)?;
     if (1..=MAX_COUNT).contains(&number) { Ok(number) } else { Err(RuleSyntaxError) }
@@ -168,6 +187,8 @@ impl fmt::Display for RateRule {
         let Quota { count, per, burst } = self.quota;
         let unit = PERIODS.iter().find(|(_, span)| *span == per).map_or("", |(unit, _)| *unit);
         write!(f, "{} {count}/{unit}", self.operation)?;
+
+        // Options are written only if they differ from their defaults.
         if burst != count {
             write!(f, " burst {burst}")?;
         }
@@ -176,6 +197,10 @@ impl fmt::Display for RateRule {
             RateScope::Cluster(NoMajorityPolicy::Closed) => f.write_str(" cluster")?,
             RateScope::Cluster(NoMajorityPolicy::Open) => f.write_str(" cluster open")?,
         }
-        if self.share == RateSharing::Together { f.write_str(" together") } else { Ok(()) }
+        if self.share == RateSharing::Together {
+            f.write_str(" together")?;
+        }
+
+        Ok(())
     }
 }

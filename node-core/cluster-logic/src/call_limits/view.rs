@@ -1,4 +1,6 @@
-//! Guards for display.
+//! State of the rate limits, circuit breakers and bulkheads of a node, as shown to users.
+//!
+//! *Guard* is the common term for all three. A *gate* is the breaker and the bulkhead of one agent.
 
 use covey_types::ids::{Name, NodeId};
 use serde::{Deserialize, Serialize};

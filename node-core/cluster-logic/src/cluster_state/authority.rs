@@ -1,4 +1,8 @@
 //! Authorisation of proposals: the role that each needs, and the members that it may name.
+//!
+//! The Raft leader checks each proposal here before it appends the proposal to the log. Some rules
+//! mention an *overlay*: the copy of the state in which the survivor of a two-node cluster keeps
+//! running jobs, and which it merges into the log once it has a majority again.
 
 use std::collections::BTreeMap;
 
@@ -23,10 +27,17 @@ impl ProposalEntry {
         leader: NodeId,
         roles: &BTreeMap<NodeId, Role>,
     ) -> bool {
-        self.actor == sender
-            && roles.get(&sender) >= Some(&self.proposal.required_role(roles.len()))
-            // The leader ends the leases and the waits of other members.
-            && (sender == leader || self.proposal.is_allowed_for(sender))
+        if self.actor != sender {
+            return false;
+        }
+
+        let Some(&role) = roles.get(&sender) else { return false };
+        if role < self.proposal.required_role(roles.len()) {
+            return false;
+        }
+
+        // Only the leader may name other members, because it ends their leases and their waits.
+        sender == leader || self.proposal.is_allowed_for(sender)
     }
 }
 
@@ -35,10 +46,12 @@ impl Proposal {
     fn required_role(&self, member_count: usize) -> Role {
         match self {
             Self::Coordination(command) if command.is_forced() => Role::Operator,
+            Self::Coordination(_) => Role::Worker,
+
             Self::Tasks(TaskCommand::SetStrategy { .. } | TaskCommand::Cancel(_)) => Role::Operator,
             Self::Tasks(TaskCommand::MergeOverlay(tasks)) if tasks.cancels() => Role::Operator,
-            // An overlay reports on the tasks of all members, which only the survivor of two may do
-            // without the right to cancel them.
+            // An overlay reports on the tasks of all members. A mere worker may do that only as the
+            // survivor of a two-node cluster.
             Self::Tasks(TaskCommand::MergeOverlay(_))
             | Self::Schedules(ScheduleCommand::MergeOverlay { .. })
                 if member_count > 2 =>
@@ -51,21 +64,25 @@ impl Proposal {
             {
                 Role::Operator
             }
-            Self::Coordination(_) | Self::Quota(_) | Self::Names(_) | Self::Tasks(_) => {
-                Role::Worker
-            }
+            Self::Tasks(_) => Role::Worker,
+
+            Self::Quota(_) | Self::Names(_) => Role::Worker,
             Self::Settings(_) | Self::ResetRate(_) => Role::Operator,
             Self::Economics(command) => command.required_role(),
+
             Self::Sessions(command) if command.is_forced() => Role::Operator,
             Self::Sessions(_) => Role::Worker,
+
             Self::Schedules(command) if command.is_planned() => Role::Worker,
             // A worker may enter the runs of its overlay, unless that also adds a schedule.
             Self::Schedules(ScheduleCommand::MergeOverlay { added: None, .. }) => Role::Worker,
             Self::Schedules(_) => Role::Operator,
+
             // The answer needs the role that it claims, and at least that of a worker: observers
             // may not change anything.
             Self::Questions(QuestionCommand::Answer { role, .. }) => (*role).max(Role::Worker),
             Self::Questions(_) => Role::Worker,
+
             Self::Workflows(WorkflowCommand::Start { plan, .. }) if !plan.has_jobs() => {
                 Role::Worker
             }

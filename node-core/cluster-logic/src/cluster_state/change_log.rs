@@ -20,8 +20,8 @@ use serde::{Deserialize, Serialize};
 pub struct ChangeLog {
     /// Number of the last change.
     last: u64,
-    /// Time of the last change by the clocks of the proposing nodes; decreases only after a clock
-    /// that was far ahead.
+    /// Time of the last change, by the clocks of the proposing nodes. It goes back only to recover
+    /// from a clock that was far ahead.
     wall: Wall,
     changes: VecDeque<LoggedChange>,
     /// Rate limit of the current minute.
@@ -32,7 +32,9 @@ pub struct ChangeLog {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct LoggedChange {
     wall: Wall,
+    /// Orders the changes that have the same `wall` time.
     counter: u32,
+    /// Node that proposed the change; `None` for a note that changes were omitted.
     actor: Option<NodeId>,
     #[serde(with = "covey_types::event::text")]
     payload: EventKind,
@@ -64,14 +66,20 @@ impl ChangeLog {
         let last_evicted = self.last.saturating_sub(self.changes.len() as u64);
         let skip_count =
             usize::try_from(last_known.saturating_sub(last_evicted)).unwrap_or(usize::MAX);
-        let to_event = |(seq, change): (u64, &LoggedChange)| EventRecord {
-            origin,
-            seq,
-            stamp: Stamp { wall: change.wall, counter: change.counter, node: origin },
-            actor: change.actor,
-            payload: change.payload.clone(),
-        };
-        (last_evicted + 1..).zip(&self.changes).skip(skip_count).map(to_event).collect()
+
+        let numbered_changes = (last_evicted + 1..).zip(&self.changes);
+        let mut events = Vec::new();
+        for (seq, change) in numbered_changes.skip(skip_count) {
+            events.push(EventRecord {
+                origin,
+                seq,
+                stamp: Stamp { wall: change.wall, counter: change.counter, node: origin },
+                actor: change.actor,
+                payload: change.payload.clone(),
+            });
+        }
+
+        events
     }
 
     /// Advances the Raft clock to `clock`. If a minute of the rate limit has ended, records the
@@ -86,9 +94,11 @@ impl ChangeLog {
     pub(super) fn record(&mut self, actor: NodeId, at: Wall, events: Vec<EventKind>) {
         for kind in events {
             let Some(name) = kind.changed_object() else { continue };
+
             match self.minute.count(name) {
                 BudgetVerdict::Recorded => self.push(Some(actor), at, kind),
                 BudgetVerdict::FirstOmitted(name) => {
+                    // The number of omitted changes is not known until the minute ends.
                     self.push(None, at, EventKind::ChangesOmitted { name, count: None });
                 }
                 BudgetVerdict::Omitted => {}
@@ -101,15 +111,20 @@ impl ChangeLog {
         *self = Self { wall: self.wall, ..Self::default() };
     }
 
+    /// Appends a change under the next number, and evicts the oldest change if the log is full.
     fn push(&mut self, actor: Option<NodeId>, at: Wall, kind: EventKind) {
         // An earlier proposer's clock was far ahead, so the dates go back to the correct time.
         if at.is_far_behind(self.wall) {
             self.wall = Wall(0);
         }
-        let is_same_time = at <= self.wall;
-        let counter = self.changes.back().map_or(0, |change| change.counter.saturating_add(1));
-        let counter = if is_same_time { counter } else { 0 };
+
+        // As in a hybrid clock, the counter keeps the order while the time does not advance.
+        let counter = match self.changes.back() {
+            Some(previous) if at <= self.wall => previous.counter.saturating_add(1),
+            _ => 0,
+        };
         self.wall = self.wall.max(at);
+
         self.last += 1;
         if self.changes.len() == Self::MAX_CHANGES {
             self.changes.pop_front();

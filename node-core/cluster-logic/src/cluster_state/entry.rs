@@ -1,4 +1,8 @@
 //! Raft log entries and their outcomes.
+//!
+//! A [`Proposal`] is a command for one of the replicated services. The log stores it in a
+//! [`ProposalEntry`], together with its author and its time, because the state machine may use
+//! nothing but the entry. Applying the entry yields the same [`ApplyResult`] on every node.
 
 use covey_types::{
     ids::{Name, NodeId},
@@ -192,6 +196,7 @@ impl Proposal {
     #[must_use]
     pub fn affected_parts(&self) -> &'static [StatePart] {
         match self {
+            // A node holds all its names under one lease, which is kept among the locks.
             Self::Coordination(command)
                 if command.lock_key().and_then(LockKey::named_node).is_some() =>
             {

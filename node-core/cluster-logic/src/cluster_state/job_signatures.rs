@@ -29,28 +29,28 @@ impl Proposal {
     /// Signs the jobs that the proposal submits, with the identity of the proposing node.
     pub fn sign_jobs(&mut self, context: SigningContext, identity: &SigningKey) {
         let SigningContext { cluster, at, id } = context;
+
+        // Each job gets a nonce of its own: from the process, the proposal, and its position.
         let mut nonce = id.process.wrapping_add(id.number << POSITION_BITS);
         for (task, terms) in self.submitted_tasks() {
             nonce = nonce.wrapping_add(1);
             let terms = JobTerms { at, nonce, ..terms };
-            let digest = task.payload.job().and_then(|spec| digest(cluster, task, spec, &terms));
-            task.signature = digest.map(|digest| {
-                let signature = NodeSignature(identity.sign(&digest).to_bytes());
-                Box::new(JobSignature { terms, signature, template: None })
-            });
+            task.signature = sign_job(cluster, task, terms, identity).map(Box::new);
         }
     }
 
-    /// Returns the tasks that the proposal submits now or later, each with the use that it needs.
+    /// Returns the tasks that the proposal submits now or later, each with the terms under which
+    /// its signature must allow it to run.
     fn submitted_tasks(&mut self) -> Vec<(&mut NewTask, JobTerms)> {
         match self {
-            Self::Tasks(TaskCommand::Submit(tasks)) => tasks
-                .iter_mut()
-                .map(|task| {
-                    let max_starts = Some(task.attempts);
-                    (task, JobTerms { max_starts, ..JobTerms::default() })
-                })
-                .collect(),
+            Self::Tasks(TaskCommand::Submit(tasks)) => {
+                let mut submitted = Vec::new();
+                for task in tasks {
+                    let terms = JobTerms { max_starts: Some(task.attempts), ..JobTerms::default() };
+                    submitted.push((task, terms));
+                }
+                submitted
+            }
             Self::Schedules(
                 ScheduleCommand::Add { plan, .. } | ScheduleCommand::Change { plan, .. },
             ) => vec![(&mut plan.task, JobTerms::default())],
@@ -73,22 +73,45 @@ impl Proposal {
 
 impl Task {
     /// Returns the terms under which the submitter signed this job for `cluster`; `None` if the job
-    /// is unsigned, altered, or in the name of another node than its signer.
+    /// is unsigned, altered, or submitted in the name of a node other than its signer.
     #[must_use]
     pub fn verified_terms(&self, cluster: ClusterId) -> Option<&JobTerms> {
         let JobSignature { terms, signature, template } = self.spec.signature.as_deref()?;
         let spec = self.spec.payload.job()?;
+        if !self.spec.queue.job()?.is_from(self.by) {
+            return None;
+        }
+
+        // A step of a workflow is signed as a template, before its placeholders can be filled in.
         let signed_spec = template.as_ref().unwrap_or(&self.spec.payload).job()?;
         let digest = digest(cluster, &self.spec, signed_spec, terms)?;
+
+        // The id of a node is its public key.
         let key = VerifyingKey::from_bytes(&self.by.0).ok()?;
-        let is_valid = self.spec.queue.job()?.is_from(self.by)
-            && key.verify_strict(&digest, &Signature::from_bytes(&signature.0)).is_ok()
-            && is_filled_from(spec, signed_spec, terms);
-        is_valid.then_some(terms)
+        key.verify_strict(&digest, &Signature::from_bytes(&signature.0)).ok()?;
+
+        if !is_filled_from(spec, signed_spec, terms) {
+            return None;
+        }
+        Some(terms)
     }
 }
 
-/// Returns the hash that a submitter signs: all that decides what runs, and where.
+/// Signs a task under `terms`; `None` if the task is not a job.
+fn sign_job(
+    cluster: ClusterId,
+    task: &NewTask,
+    terms: JobTerms,
+    identity: &SigningKey,
+) -> Option<JobSignature> {
+    let spec = task.payload.job()?;
+    let digest = digest(cluster, task, spec, &terms)?;
+    let signature = NodeSignature(identity.sign(&digest).to_bytes());
+
+    Some(JobSignature { terms, signature, template: None })
+}
+
+/// Returns the hash that a submitter signs. It covers everything that decides what runs, and where.
 ///
 /// Schedules outlive versions, so the hash is over JSON, from which a later field can be omitted
 /// while it has its default.
@@ -114,6 +137,8 @@ fn digest(
         map: _,
         signature: _,
     } = task;
+
     let fields = (cluster.0, queue.to_string(), spec, timeout_ms, attempts, session, terms);
-    Some(blake3::derive_key("covey 1 job of a submitter", &serde_json::to_vec(&fields).ok()?))
+    let json = serde_json::to_vec(&fields).ok()?;
+    Some(blake3::derive_key("covey 1 job of a submitter", &json))
 }

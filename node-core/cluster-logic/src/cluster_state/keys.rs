@@ -1,5 +1,9 @@
-//! Responses to requests with idempotency keys. As long as a key is retained, it identifies one
-//! request of one caller.
+//! Responses to requests with idempotency keys.
+//!
+//! A caller that gets no response cannot know whether its request was applied. If it repeats the
+//! request under the same key, it gets the stored response instead of a second effect. As long as a
+//! key is retained, it identifies one request of one caller. A digest of both is stored with the
+//! key, so that any other use of the key is rejected.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -46,7 +50,9 @@ pub(super) struct KeyedResponses {
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct KeyedResponse {
+    /// Digest of the request and its caller.
     digest: [u8; 16],
+    /// Revision under which the key is listed in `order`.
     revision: u64,
     response: ApplyResponse,
 }
@@ -66,53 +72,77 @@ impl RequestKey {
         proposal: &Proposal,
     ) -> Self {
         let mut proposal = proposal.clone();
-        let bound_node = match &mut proposal {
-            Proposal::Coordination(command) => {
-                if let CoordinationCommand::Acquire { wait, .. } = command {
-                    *wait = false;
-                }
-                command.lock_key().map(|_| node)
-            }
-            Proposal::Economics(command) => {
-                let mut by_agent = false;
-                for party in command.parties_mut() {
-                    if let Party::Agent { epoch, .. } = party {
-                        *epoch = Epoch::default();
-                        by_agent = true;
-                    }
-                }
-                (!by_agent).then_some(node)
-            }
-            Proposal::Tasks(tasks::TaskCommand::Submit(tasks)) => {
-                let mut by_owner = false;
-                for pay in tasks.iter_mut().filter_map(|task| task.pay.as_mut()) {
-                    match &mut pay.by {
-                        Some((_, epoch)) => *epoch = Epoch::default(),
-                        None => by_owner = true,
-                    }
-                }
-                by_owner.then_some(node)
-            }
-            Proposal::Sessions(command) => {
-                if let sessions::SessionCommand::Start(plan) = command {
-                    plan.participants.iter_mut().for_each(|(_, instance)| *instance = None);
-                }
-                None
-            }
-            Proposal::Settings(_)
-            | Proposal::Quota(_)
-            | Proposal::Names(_)
-            | Proposal::ResetRate(_)
-            | Proposal::Tasks(_)
-            | Proposal::Schedules(_)
-            | Proposal::Questions(_)
-            | Proposal::Workflows(_) => None,
-        };
+        clear_added_fields(&mut proposal);
+        let bound_node = if acts_for_node(&mut proposal) { Some(node) } else { None };
+
         let mut hasher = blake3::Hasher::new_derive_key("covey 1 request of an idempotency key");
         hasher.update(&wire::encode(&(bound_node, agent, proposal)));
         let mut digest = [0; 16];
         hasher.finalize_xof().fill(&mut digest);
+
         Self { key, digest }
+    }
+}
+
+/// Clears the fields that a node adds to the request of its caller.
+fn clear_added_fields(proposal: &mut Proposal) {
+    match proposal {
+        Proposal::Coordination(CoordinationCommand::Acquire { wait, .. }) => *wait = false,
+        Proposal::Economics(command) => {
+            for party in command.parties_mut() {
+                if let Party::Agent { epoch, .. } = party {
+                    *epoch = Epoch::default();
+                }
+            }
+        }
+        Proposal::Tasks(tasks::TaskCommand::Submit(tasks)) => {
+            for task in tasks {
+                if let Some(pay) = &mut task.pay
+                    && let Some((_, epoch)) = &mut pay.by
+                {
+                    *epoch = Epoch::default();
+                }
+            }
+        }
+        Proposal::Sessions(sessions::SessionCommand::Start(plan)) => {
+            for (_, instance) in &mut plan.participants {
+                *instance = None;
+            }
+        }
+        Proposal::Coordination(_)
+        | Proposal::Sessions(_)
+        | Proposal::Settings(_)
+        | Proposal::Quota(_)
+        | Proposal::Names(_)
+        | Proposal::ResetRate(_)
+        | Proposal::Tasks(_)
+        | Proposal::Schedules(_)
+        | Proposal::Questions(_)
+        | Proposal::Workflows(_) => {}
+    }
+}
+
+/// Returns `true` if the request concerns a lease of the proposing node, or the credits of its
+/// owner. The proposal is mutable only for the sake of `parties_mut`, and is not changed.
+fn acts_for_node(proposal: &mut Proposal) -> bool {
+    match proposal {
+        Proposal::Coordination(command) => command.lock_key().is_some(),
+        Proposal::Economics(command) => {
+            command.parties_mut().into_iter().all(|party| matches!(party, Party::Owner))
+        }
+        Proposal::Tasks(tasks::TaskCommand::Submit(tasks)) => {
+            // A payment that names no agent comes from the owner.
+            tasks.iter().filter_map(|task| task.pay.as_ref()).any(|pay| pay.by.is_none())
+        }
+        Proposal::Sessions(_)
+        | Proposal::Settings(_)
+        | Proposal::Quota(_)
+        | Proposal::Names(_)
+        | Proposal::ResetRate(_)
+        | Proposal::Tasks(_)
+        | Proposal::Schedules(_)
+        | Proposal::Questions(_)
+        | Proposal::Workflows(_) => false,
     }
 }
 
@@ -132,36 +162,47 @@ impl KeyedResponses {
         clock: u64,
         is_needed: impl Fn(&ApplyResponse) -> bool,
     ) {
-        while let Some((_, since, _)) = self.order.front()
-            && since.saturating_add(Self::KEY_TTL) <= clock
-            && let Some((_, _, key)) = self.order.pop_front()
-        {
-            match self.responses.get_mut(&key) {
-                Some(stored_response) if is_needed(&stored_response.response) => {
-                    stored_response.revision = revision;
-                    self.order.push_back((revision, clock, key));
-                }
-                Some(_) | None => drop(self.responses.remove(&key)),
+        while let Some(key) = self.pop_expired(clock) {
+            if let Some(stored) = self.responses.get_mut(&key)
+                && is_needed(&stored.response)
+            {
+                stored.revision = revision;
+                self.order.push_back((revision, clock, key));
+            } else {
+                self.responses.remove(&key);
             }
         }
     }
 
+    /// Takes the oldest key out of `order` if it has expired at `clock`.
+    fn pop_expired(&mut self, clock: u64) -> Option<IdempotencyKey> {
+        let (_, stored_at, _) = self.order.front()?;
+        if clock < stored_at.saturating_add(Self::KEY_TTL) {
+            return None;
+        }
+
+        let (_, _, key) = self.order.pop_front()?;
+        Some(key)
+    }
+
     /// Returns the response to the same request under the same key; `None` if the key is new.
     pub(super) fn find(&self, key: &RequestKey) -> Result<Option<&ApplyResponse>, KeyError> {
-        match self.responses.get(&key.key) {
-            Some(stored_response) if stored_response.digest == key.digest => {
-                Ok(Some(&stored_response.response))
-            }
-            Some(_) => Err(KeyError::Reused { key: key.key.clone() }),
-            None => Ok(None),
+        let Some(stored) = self.responses.get(&key.key) else { return Ok(None) };
+        if stored.digest != key.digest {
+            return Err(KeyError::Reused { key: key.key.clone() });
         }
+
+        Ok(Some(&stored.response))
     }
 
     /// Returns the id of the task submitted under the same key; `None` if the key is new.
     pub(super) fn find_task(&self, key: &RequestKey) -> Result<Option<u64>, KeyError> {
         let Some(response) = self.find(key)? else { return Ok(None) };
-        let reused_error = || KeyError::Reused { key: key.key.clone() };
-        response.task().ok_or_else(reused_error).map(Some)
+
+        match response.task() {
+            Some(id) => Ok(Some(id)),
+            None => Err(KeyError::Reused { key: key.key.clone() }),
+        }
     }
 
     /// Returns the number of retained keys.
@@ -187,15 +228,23 @@ impl KeyedResponses {
     ) {
         let RequestKey { key, digest } = key;
         let response = KeyedResponse { digest, revision, response };
+
+        // The old place of a repeated key would make the new response expire too early.
         if let Some(replaced) = self.responses.insert(key.clone(), response) {
-            let is_same_key = |index: &usize| {
-                self.order.get(*index).is_some_and(|(.., stored_key)| *stored_key == key)
-            };
-            if let Some(index) = self.positions(replaced.revision).find(is_same_key) {
-                self.order.remove(index);
-            }
+            self.remove_from_order(replaced.revision, &key);
         }
         self.order.push_back((revision, clock, key));
+    }
+
+    fn remove_from_order(&mut self, revision: u64, key: &IdempotencyKey) {
+        for index in self.positions(revision) {
+            if let Some((_, _, listed_key)) = self.order.get(index)
+                && listed_key == key
+            {
+                self.order.remove(index);
+                return;
+            }
+        }
     }
 
     /// Adds the new keys of one entry.
@@ -204,16 +253,16 @@ impl KeyedResponses {
         self.order.extend(new_keys.order);
     }
 
-    /// Changes the stored `Queued` responses of the requests at the revisions `waiting_revisions` to
-    /// `Held` with `token`, after their lease was granted.
+    /// Records that the requests of `waiting_revisions` were granted their lease: their stored
+    /// responses change from `Queued` to `Held` with `token`.
     pub(super) fn grant(&mut self, waiting_revisions: &[u64], token: u64) {
         for revision in waiting_revisions {
             for index in self.positions(*revision) {
-                let key = self.order.get(index).map(|(.., key)| key);
-                if let Some(response) = key.and_then(|key| self.responses.get_mut(key))
-                    && let ApplyResponse::Coordination(
-                        outcome @ CoordinationResponse::Queued { .. },
-                    ) = &mut response.response
+                let Some((_, _, key)) = self.order.get(index) else { continue };
+                let Some(stored) = self.responses.get_mut(key) else { continue };
+
+                if let ApplyResponse::Coordination(outcome) = &mut stored.response
+                    && matches!(outcome, CoordinationResponse::Queued { .. })
                 {
                     *outcome = CoordinationResponse::Held { token };
                 }
@@ -224,22 +273,25 @@ impl KeyedResponses {
     /// Returns the positions in `order` of the requests of the log entry `revision`.
     fn positions(&self, revision: u64) -> Range<usize> {
         let start = self.order.partition_point(|(entry_revision, ..)| *entry_revision < revision);
-        start..self.order.partition_point(|(entry_revision, ..)| *entry_revision <= revision)
+        let end = self.order.partition_point(|(entry_revision, ..)| *entry_revision <= revision);
+        start..end
     }
 }
 
 impl ApplyResponse {
     /// Returns the id of the accepted task.
     pub(super) fn task(&self) -> Option<u64> {
-        if let Self::Tasks(response) = self { response.ids().first().copied() } else { None }
+        match self {
+            Self::Tasks(response) => response.ids().first().copied(),
+            _ => None,
+        }
     }
 
     /// Returns the id of the question to people.
     pub(super) fn question(&self) -> Option<u64> {
-        if let Self::Questions(QuestionResponse::Asked { question }) = self {
-            Some(*question)
-        } else {
-            None
+        match self {
+            Self::Questions(QuestionResponse::Asked { question }) => Some(*question),
+            _ => None,
         }
     }
 }

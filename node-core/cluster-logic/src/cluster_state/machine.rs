@@ -1,6 +1,11 @@
 //! Replicated state machine: dispatches log entries to the services.
+//!
+//! An entry passes two checks for duplicates before it reaches its service. The proposal id catches
+//! a node that has sent the same proposal twice, and the idempotency key catches a caller that has
+//! repeated its request. Effects that span services, such as the payment for a task, happen within
+//! the same entry.
 
-use covey_types::lease::LockKey;
+use covey_types::{ids::Name, lease::LockKey};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -32,7 +37,9 @@ pub struct ClusterState {
     settings: Settings,
     quotas: Quotas,
     name_leases: NameLeases,
+    /// Outcomes of recent proposals, by proposal id.
     proposals: AppliedProposals,
+    /// Responses to recent requests, by idempotency key.
     pub(super) keys: KeyedResponses,
     pub(super) economics: Economics,
     sessions: Sessions,
@@ -52,52 +59,53 @@ impl ClusterState {
         self.revision += 1;
         self.clock = self.clock.max(entry.clock);
         self.change_log.advance(self.clock, entry.at);
-        let tasks = &self.tasks;
-        let questions = &self.questions;
-        let is_open = |id: u64| tasks.get(id).is_some_and(|task| !task.is_over());
-        let is_needed = |response: &ApplyResponse| {
-            response.task().is_some_and(is_open)
-                || response.question().is_some_and(|id| questions.get(id).is_some())
-        };
-        self.keys.advance(self.revision, self.clock, is_needed);
+        self.expire_keys();
+
+        // A duplicate of a proposal gets the outcome of the original, even an error (A1).
         let Some(id) = entry.id else { return self.apply_keyed(entry) };
         let id = id.bound_to(entry.actor);
         if let Some(outcome) = self.proposals.find(id, self.clock) {
             return outcome;
         }
+
         let outcome = self.apply_keyed(entry);
         self.proposals.insert(id, outcome.clone());
         outcome
+    }
+
+    /// Drops expired idempotency keys, except those of open tasks and of retained questions (A1).
+    fn expire_keys(&mut self) {
+        self.keys.advance(self.revision, self.clock, |response| {
+            let task = response.task().and_then(|id| self.tasks.get(id));
+            let question = response.question().and_then(|id| self.questions.get(id));
+            task.is_some_and(|task| !task.is_over()) || question.is_some()
+        });
     }
 
     /// Applies a request, unless the same request has succeeded under its idempotency key before. A
     /// rejected request changed nothing, and may be repeated under the same key.
     fn apply_keyed(&mut self, mut entry: ProposalEntry) -> ApplyResult {
         let Some(key) = entry.key.take() else { return self.execute(entry) };
-        let response = match self.keys.find(&key)? {
-            None => {
-                self.keys.check_capacity(1)?;
-                self.execute(entry)?
+
+        if let Some(stored_response) = self.keys.find(&key)? {
+            let Proposal::Coordination(CoordinationCommand::Acquire { lock, .. }) = &entry.proposal
+            else {
+                return Ok(stored_response.clone());
+            };
+
+            // A retry of a successful `Acquire` becomes a renewal, because the holder measures the
+            // lease from the last response. A request that was still waiting is applied again.
+            if let ApplyResponse::Coordination(CoordinationResponse::Held { token }) =
+                stored_response
+            {
+                let renewal = CoordinationCommand::Renew { lock: lock.clone(), token: *token };
+                entry.proposal = renewal.into();
             }
-            Some(stored_response) => {
-                let stored_response = stored_response.clone();
-                let Proposal::Coordination(CoordinationCommand::Acquire { lock, .. }) =
-                    &entry.proposal
-                else {
-                    return Ok(stored_response);
-                };
-                // A retry of a successful `Acquire` becomes a renewal, because the holder measures
-                // the lease from the last response. A request that was still waiting is applied
-                // again.
-                if let ApplyResponse::Coordination(CoordinationResponse::Held { token }) =
-                    stored_response
-                {
-                    entry.proposal =
-                        CoordinationCommand::Renew { lock: lock.clone(), token }.into();
-                }
-                self.execute(entry)?
-            }
-        };
+        } else {
+            self.keys.check_capacity(1)?;
+        }
+
+        let response = self.execute(entry)?;
         self.keys.insert(self.revision, self.clock, key, response.clone());
         Ok(response)
     }
@@ -185,30 +193,17 @@ impl ClusterState {
         &self.workflows
     }
 
+    /// Passes an entry to its service, after the checks for duplicates.
     fn execute(&mut self, entry: ProposalEntry) -> ApplyResult {
-        let context = ApplyContext { clock: self.clock, by: entry.actor, at: entry.at };
-        let actor = entry.actor;
-        match entry.proposal {
+        let ProposalEntry { actor, agent, at, proposal, .. } = entry;
+        let context = ApplyContext { clock: self.clock, by: actor, at };
+
+        match proposal {
             Proposal::Coordination(command) => {
-                let previous_state = PreviousState::capture(&self.coordination, &command);
-                let lock = command.lock_key().cloned();
-                let names_owner = lock.as_ref().and_then(LockKey::named_node);
-                let response =
-                    self.coordination.apply(self.revision, actor, entry.agent.as_ref(), command)?;
-                let lock_state = lock.and_then(|lock| self.coordination.lock_state(&lock));
-                // The token of a lease is the revision of the grant.
-                if let Some(lease) = lock_state.and_then(|state| state.lease(self.revision)) {
-                    self.keys.grant(&lease.request_revisions, lease.token);
-                }
-                if let Some(node) = names_owner {
-                    self.name_leases.end_leases(self.revision, node, &self.coordination);
-                }
-                let changes = previous_state.changes(self.revision, &self.coordination);
-                self.change_log.record(entry.actor, entry.at, changes);
-                Ok(ApplyResponse::Coordination(response))
+                self.apply_coordination_command(context, agent.as_ref(), command)
             }
             Proposal::Settings(command) => {
-                let origin = ChangeOrigin { version: self.revision, by: entry.actor, at: entry.at };
+                let origin = ChangeOrigin { version: self.revision, by: actor, at };
                 Ok(ApplyResponse::Settings(self.settings.apply(origin, command)?))
             }
             Proposal::Quota(request) => Ok(ApplyResponse::Quota(self.quotas.grant(&request)?)),
@@ -218,23 +213,17 @@ impl ClusterState {
                 Ok(ApplyResponse::Names(response))
             }
             Proposal::Economics(command) => {
-                let number = self.revision;
-                let clock = self.clock;
-                let origin = ProposalOrigin { number, by: entry.actor, at: entry.at, clock };
+                let origin = self.proposal_origin(context);
                 let mut events = Vec::new();
                 let response = self.economics.apply(&origin, command, &mut events)?;
-                self.change_log.record(entry.actor, entry.at, events);
+                self.change_log.record(actor, at, events);
                 Ok(ApplyResponse::Economics(response))
             }
             Proposal::ResetRate(reset) => Ok(ApplyResponse::RateReset(self.quotas.reset(reset)?)),
             Proposal::Sessions(command) => self.apply_session_command(context, command),
             Proposal::Tasks(command) => {
-                let number = self.revision;
-                let clock = self.clock;
-                self.apply_task_command(
-                    &ProposalOrigin { number, by: entry.actor, at: entry.at, clock },
-                    command,
-                )
+                let origin = self.proposal_origin(context);
+                self.apply_task_command(&origin, command)
             }
             Proposal::Schedules(command) => self.apply_schedule_command(context, command),
             Proposal::Questions(command) => self.apply_question_command(context, command),
@@ -242,16 +231,48 @@ impl ClusterState {
         }
     }
 
+    fn apply_coordination_command(
+        &mut self,
+        context: ApplyContext,
+        agent: Option<&Name>,
+        command: CoordinationCommand,
+    ) -> ApplyResult {
+        let previous_state = PreviousState::capture(&self.coordination, &command);
+        let lock = command.lock_key().cloned();
+        let response = self.coordination.apply(self.revision, context.by, agent, command)?;
+
+        // The command may have passed the lock to a waiter, whose stored response is then out of
+        // date. The token of a lease is the revision of its grant, so this finds only a new lease.
+        if let Some(lock) = &lock
+            && let Some(lock_state) = self.coordination.lock_state(lock)
+            && let Some(lease) = lock_state.lease(self.revision)
+        {
+            self.keys.grant(&lease.request_revisions, lease.token);
+        }
+
+        // A node loses its names together with the lease that covers them.
+        if let Some(node) = lock.as_ref().and_then(LockKey::named_node) {
+            self.name_leases.end_leases(self.revision, node, &self.coordination);
+        }
+
+        let changes = previous_state.changes(self.revision, &self.coordination);
+        self.change_log.record(context.by, context.at, changes);
+        Ok(ApplyResponse::Coordination(response))
+    }
+
     fn apply_session_command(
         &mut self,
-        ApplyContext { clock, by: actor, at }: ApplyContext,
+        context: ApplyContext,
         command: sessions::SessionCommand,
     ) -> ApplyResult {
-        let context = sessions::SessionContext { revision: self.revision, actor, at, clock };
+        let session_context = self.session_context(context);
         let mut events = Vec::new();
-        let response = self.sessions.apply(context, command, &mut events)?;
-        self.sessions.reconcile_questions(context, &mut self.questions, &mut events);
-        self.change_log.record(actor, at, events);
+        let response = self.sessions.apply(session_context, command, &mut events)?;
+
+        // The turn of a person in a session is a question, which opens and closes with that turn.
+        self.sessions.reconcile_questions(session_context, &mut self.questions, &mut events);
+
+        self.change_log.record(context.by, context.at, events);
         Ok(ApplyResponse::Sessions(response))
     }
 
@@ -262,10 +283,22 @@ impl ClusterState {
     ) -> ApplyResult {
         let mut events = Vec::new();
         let response = self.questions.apply(context, command, &mut events)?;
-        let ApplyContext { clock, by: actor, at } = context;
-        let context = sessions::SessionContext { revision: self.revision, actor, at, clock };
-        self.sessions.reconcile_questions(context, &mut self.questions, &mut events);
-        self.change_log.record(actor, at, events);
+
+        // A session may be waiting for the answer to this question.
+        let session_context = self.session_context(context);
+        self.sessions.reconcile_questions(session_context, &mut self.questions, &mut events);
+
+        self.change_log.record(context.by, context.at, events);
         Ok(ApplyResponse::Questions(response))
+    }
+
+    fn proposal_origin(&self, context: ApplyContext) -> ProposalOrigin {
+        let ApplyContext { clock, by, at } = context;
+        ProposalOrigin { number: self.revision, by, at, clock }
+    }
+
+    fn session_context(&self, context: ApplyContext) -> sessions::SessionContext {
+        let ApplyContext { clock, by, at } = context;
+        sessions::SessionContext { revision: self.revision, actor: by, at, clock }
     }
 }

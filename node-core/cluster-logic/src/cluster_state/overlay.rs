@@ -5,6 +5,9 @@
 //! [`Overlay::seal`] returns the proposals that enter the overlay's tasks and runs into the log.
 //! Duplicates are detected by the id of a task, and by the task or the planned time of a run.
 //!
+//! Tasks that were open when the overlay began are *inherited*. The other node may still be alive,
+//! so a task that must not run twice is *withheld*: it waits for the log.
+//!
 //! # Invariants
 //!
 //! - **A4 Entered once.** Every task and run of an overlay is in the log once, however often its
@@ -21,7 +24,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{ApplyResult, ClusterState, Proposal, ProposalEntry};
 use crate::{
-    schedules::{AloneRule, Schedule, ScheduleCommand, Schedules},
+    schedules::{AloneRule, ScheduleCommand, Schedules},
     tasks::{OverlayTasks, Task, TaskAssignment, TaskCommand, TaskEnd, TaskState, Tasks},
     workflows::Workflows,
 };
@@ -29,6 +32,7 @@ use crate::{
 /// Cluster state with the jobs and runs of one node that are not in the log yet.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Overlay {
+    /// The surviving node, which owns this overlay.
     node: NodeId,
     state: ClusterState,
     /// Highest id of a task from the log.
@@ -53,10 +57,12 @@ impl Overlay {
         // The overlay does not advance workflows. The log submits their next steps once the ends of
         // the preceding steps have been entered.
         state.workflows = Workflows::default();
+
         let base = state.tasks.next_id() - 1;
         let skipped = state.tasks.skip_ids();
         let inherited = open_tasks(&state.tasks);
         let schedules = state.schedules.clone();
+
         let mut overlay = Self {
             node,
             state,
@@ -86,38 +92,52 @@ impl Overlay {
     /// Returns `true` if the overlay applies the proposal; all others need a majority.
     #[must_use]
     pub fn admits(&self, proposal: &Proposal) -> bool {
-        let tasks = &self.state.tasks;
-        if let Proposal::Schedules(command) = proposal {
-            return match command {
-                ScheduleCommand::Add { .. }
-                | ScheduleCommand::Change { .. }
-                | ScheduleCommand::Remove { .. } => true,
-                ScheduleCommand::Start { name }
-                | ScheduleCommand::Run { name, .. }
-                | ScheduleCommand::Miss { name, .. }
-                | ScheduleCommand::Realign { name, .. } => {
-                    let schedule = self.state.schedules.get(name);
-                    schedule.is_none_or(|schedule| schedule.plan.runs_alone_on(self.node))
-                }
-                ScheduleCommand::MergeOverlay { .. } => false,
-            };
+        match proposal {
+            Proposal::Schedules(command) => self.admits_schedule_command(command),
+            Proposal::Tasks(command) => self.admits_task_command(command),
+            _ => false,
         }
-        let Proposal::Tasks(command) = proposal else { return false };
-        let is_local = |choice: &TaskAssignment| {
-            let is_job = tasks.get(choice.task).is_some_and(|task| task.spec.queue.is_job());
-            !is_job || choice.agent == Name::from_node_id(self.node)
-        };
+    }
+
+    fn admits_schedule_command(&self, command: &ScheduleCommand) -> bool {
         match command {
+            ScheduleCommand::Add { .. }
+            | ScheduleCommand::Change { .. }
+            | ScheduleCommand::Remove { .. } => true,
+            ScheduleCommand::Start { name }
+            | ScheduleCommand::Run { name, .. }
+            | ScheduleCommand::Miss { name, .. }
+            | ScheduleCommand::Realign { name, .. } => {
+                let schedule = self.state.schedules.get(name);
+                schedule.is_none_or(|schedule| schedule.plan.runs_alone_on(self.node))
+            }
+            ScheduleCommand::MergeOverlay { .. } => false,
+        }
+    }
+
+    fn admits_task_command(&self, command: &TaskCommand) -> bool {
+        match command {
+            // Only tasks and schedules are merged into the log, so a payment or an idempotency key
+            // would be lost.
             TaskCommand::Submit(new_tasks) => new_tasks
                 .iter()
                 .all(|task| task.queue.is_job() && task.pay.is_none() && task.key.is_none()),
-            TaskCommand::Assign { choices, .. } => choices.iter().all(is_local),
-            TaskCommand::Cancel(ids) | TaskCommand::Withdraw { tasks: ids, .. } => {
-                ids.iter().filter_map(|id| tasks.get(*id)).all(|task| task.spec.pay.is_none())
+            TaskCommand::Assign { choices, .. } => {
+                choices.iter().all(|choice| self.admits_assignment(choice))
             }
+            TaskCommand::Cancel(ids) | TaskCommand::Withdraw { tasks: ids, .. } => ids
+                .iter()
+                .filter_map(|id| self.state.tasks.get(*id))
+                .all(|task| task.spec.pay.is_none()),
             TaskCommand::Settle(_) | TaskCommand::Expire(_) => true,
             TaskCommand::SetStrategy { .. } | TaskCommand::MergeOverlay(_) => false,
         }
+    }
+
+    /// Returns `false` if the assignment gives a job to another node.
+    fn admits_assignment(&self, choice: &TaskAssignment) -> bool {
+        let is_job = self.state.tasks.get(choice.task).is_some_and(|task| task.spec.queue.is_job());
+        !is_job || choice.agent == Name::from_node_id(self.node)
     }
 
     /// Applies a proposal that the overlay [admits](Self::admits).
@@ -126,23 +146,29 @@ impl Overlay {
     ///
     /// See [`ClusterState::apply`].
     pub fn apply(&mut self, entry: ProposalEntry) -> ApplyResult {
-        let mut ending_tasks = Vec::new();
-        let mut edited_schedule = None;
-        if let Proposal::Tasks(command) = &entry.proposal {
-            ending_tasks = command.ending_tasks();
-        } else if let Proposal::Schedules(
-            ScheduleCommand::Add { name, .. }
-            | ScheduleCommand::Change { name, .. }
-            | ScheduleCommand::Remove { name },
-        ) = &entry.proposal
-        {
-            edited_schedule = Some(name.clone());
-        }
+        let ending_tasks = match &entry.proposal {
+            Proposal::Tasks(command) => command.ending_tasks(),
+            _ => Vec::new(),
+        };
+        let edited_schedule = match &entry.proposal {
+            Proposal::Schedules(
+                ScheduleCommand::Add { name, .. }
+                | ScheduleCommand::Change { name, .. }
+                | ScheduleCommand::Remove { name },
+            ) => Some(name.clone()),
+            _ => None,
+        };
+
         let response = self.state.apply(entry)?;
-        self.edited.extend(edited_schedule);
+        if let Some(name) = edited_schedule {
+            self.edited.insert(name);
+        }
+
+        // A failed attempt puts its task back into the queue, where a withheld task must wait (A5).
         for id in ending_tasks {
             self.block_if_withheld(id);
         }
+
         Ok(response)
     }
 
@@ -154,23 +180,34 @@ impl Overlay {
         let tasks = &self.state.tasks;
         let new_tasks = tasks.iter().filter(|(id, _)| *id > self.base);
         let mut proposals = self.batches(new_tasks.collect());
+
         // The runs are entered before the inherited tasks. Otherwise the end of an inherited task
         // would make the log start a waiting run that has already run here.
         proposals.extend(self.schedule_commands().into_iter().map(Proposal::from));
-        let inherited_tasks = self.inherited.iter().filter_map(|id| Some((*id, tasks.get(*id)?)));
-        proposals.extend(
-            self.batches(inherited_tasks.filter(|(_, task)| self.has_handled(task)).collect()),
-        );
+
+        let mut handled_tasks = Vec::new();
+        let mut evicted_ids = Vec::new();
+        for &id in &self.inherited {
+            match tasks.get(id) {
+                Some(task) if self.has_handled(task) => handled_tasks.push((id, task)),
+                Some(_) => {}
+                None => evicted_ids.push(id),
+            }
+        }
+        proposals.extend(self.batches(handled_tasks));
+
         // These inherited tasks have ended here, and were evicted. They are cancelled in the log,
         // because their jobs would otherwise run again.
-        let evicted_ids = self.inherited.iter().copied().filter(|id| tasks.get(*id).is_none());
-        let evicted_ids: Vec<u64> = evicted_ids.collect();
-        let cancel = |ids: &[u64]| Proposal::from(TaskCommand::Cancel(ids.to_vec()));
-        proposals.extend(evicted_ids.chunks(Tasks::MAX_SUBMISSION).map(cancel));
+        for ids in evicted_ids.chunks(Tasks::MAX_SUBMISSION) {
+            proposals.push(Proposal::from(TaskCommand::Cancel(ids.to_vec())));
+        }
+
+        // More ids need to be skipped only if a task was submitted since the last skip.
         if tasks.next_id() > self.skipped + 1 {
             self.skipped = self.state.tasks.skip_ids();
         }
         self.withhold_open_tasks();
+
         proposals
     }
 
@@ -180,6 +217,7 @@ impl Overlay {
         let TaskState::Ended { ending, agent, .. } = &task.state else {
             return task.runs_on(self.node);
         };
+
         match ending {
             TaskEnd::Done { .. } | TaskEnd::Cancelled => true,
             TaskEnd::Failed(_) => {
@@ -193,45 +231,73 @@ impl Overlay {
     fn batches(&self, tasks: Vec<(u64, &Task)>) -> Vec<Proposal> {
         /// Size of the numbers and names of a task, in bytes.
         const OVERHEAD_BYTES: usize = 256;
-        let mut batches = Vec::<BTreeMap<u64, Task>>::new();
-        let mut bytes = usize::MAX;
+
+        let mut proposals = Vec::new();
+        let mut batch = BTreeMap::new();
+        let mut batch_bytes = 0;
         for (id, task) in tasks {
-            if bytes > Tasks::MAX_ENTRY {
-                batches.push(BTreeMap::new());
-                bytes = 0;
-            }
-            bytes += task.size() + OVERHEAD_BYTES;
-            if let Some(batch) = batches.last_mut() {
-                batch.insert(id, task.clone());
+            batch.insert(id, task.clone());
+            batch_bytes += task.size() + OVERHEAD_BYTES;
+
+            if batch_bytes > Tasks::MAX_ENTRY {
+                proposals.push(self.merge_proposal(batch));
+                batch = BTreeMap::new();
+                batch_bytes = 0;
             }
         }
-        let last = self.state.tasks.iter().next_back().map_or(0, |(id, _)| id);
-        let last = if last > self.base { last } else { 0 };
-        let base = self.base;
-        let clock = self.state.clock();
-        let enter =
-            |tasks| TaskCommand::MergeOverlay(OverlayTasks { base, last, clock, tasks }).into();
-        batches.into_iter().map(enter).collect()
+
+        if !batch.is_empty() {
+            proposals.push(self.merge_proposal(batch));
+        }
+        proposals
     }
 
+    /// Returns the proposal that enters one batch of tasks into the log.
+    fn merge_proposal(&self, tasks: BTreeMap<u64, Task>) -> Proposal {
+        let last_new_id = match self.state.tasks.iter().next_back() {
+            Some((id, _)) if id > self.base => id,
+            _ => 0,
+        };
+
+        let batch =
+            OverlayTasks { base: self.base, last: last_new_id, clock: self.state.clock(), tasks };
+        TaskCommand::MergeOverlay(batch).into()
+    }
+
+    /// Returns the commands that bring the schedules of the log up to date with this overlay.
     fn schedule_commands(&self) -> Vec<ScheduleCommand> {
-        let schedules = &self.state.schedules;
-        let removals = self.edited.iter().filter(|name| schedules.get(name).is_none());
-        let removals = removals.map(|name| ScheduleCommand::Remove { name: name.clone() });
-        let changed_schedules =
-            schedules.iter().filter(|(name, current)| self.schedules.get(name) != Some(current));
-        let enter = |(name, schedule): (&Name, &Schedule)| {
+        let mut commands = Vec::new();
+        for name in &self.edited {
+            if self.state.schedules.get(name).is_none() {
+                commands.push(ScheduleCommand::Remove { name: name.clone() });
+            }
+        }
+
+        for (name, schedule) in self.state.schedules.iter() {
+            let is_unchanged = self.schedules.get(name) == Some(schedule);
+            if is_unchanged {
+                continue;
+            }
+
+            let added = if self.edited.contains(name) {
+                Some(Box::new(schedule.plan.clone()))
+            } else {
+                None
+            };
+            // The log already has the runs whose tasks it submitted itself.
             let runs = schedule.runs.iter().filter(|run| run.task.is_none_or(|id| id > self.base));
-            ScheduleCommand::MergeOverlay {
+            commands.push(ScheduleCommand::MergeOverlay {
                 name: name.clone(),
-                added: self.edited.contains(name).then(|| Box::new(schedule.plan.clone())),
+                added,
                 last: schedule.last,
                 runs: runs.cloned().collect(),
-            }
-        };
-        removals.chain(changed_schedules.map(enter)).collect()
+            });
+        }
+
+        commands
     }
 
+    /// Leaves every open task that must not run twice to the log (A5).
     fn withhold_open_tasks(&mut self) {
         for id in open_tasks(&self.state.tasks) {
             if !self.may_repeat(id) {
@@ -243,12 +309,17 @@ impl Overlay {
 
     /// Blocks the next attempt of a withheld task. A job that is already running continues.
     fn block_if_withheld(&mut self, id: u64) {
-        let needs_blocking = |task: &Task| match task.state {
+        if !self.withholds(id) {
+            return;
+        }
+        let Some(task) = self.state.tasks.get(id) else { return };
+
+        let needs_blocking = match task.state {
             TaskState::Queued { .. } => true,
             TaskState::Running { .. } => !task.spec.queue.is_job(),
             TaskState::Ended { .. } => false,
         };
-        if self.withholds(id) && self.state.tasks.get(id).is_some_and(needs_blocking) {
+        if needs_blocking {
             let clock = self.state.clock();
             self.state.tasks.withhold(id, clock);
         }
@@ -256,14 +327,15 @@ impl Overlay {
 
     /// Returns `true` if a task may run here although the other node may run it, too.
     fn may_repeat(&self, id: u64) -> bool {
-        let Some(Task { spec: submission, .. }) = self.state.tasks.get(id) else { return false };
-        let is_allowed = match self.state.schedules.schedule_of_task(id) {
+        let Some(Task { spec, .. }) = self.state.tasks.get(id) else { return false };
+        if spec.attempts <= 1 {
+            return false;
+        }
+
+        match self.state.schedules.schedule_of_task(id) {
             Some(schedule) => schedule.plan.runs_alone_on(self.node),
-            None => {
-                submission.queue.is_job() && submission.queue.alone_rule() != Some(AloneRule::Wait)
-            }
-        };
-        is_allowed && submission.attempts > 1
+            None => spec.queue.is_job() && spec.queue.alone_rule() != Some(AloneRule::Wait),
+        }
     }
 }
 
@@ -274,15 +346,17 @@ impl ClusterState {
     pub(super) fn may_enter(&self, node: NodeId, id: u64, task: &Task) -> bool {
         let is_own = task.by == node && task.spec.queue.job().is_none_or(|job| job.is_from(node));
         let is_known = self.tasks.get(id).is_some_and(|existing| existing.is_same_submission(task));
-        let mut schedules = self.schedules.iter().map(|(_, schedule)| schedule);
-        is_own
-            || is_known
-            || task.is_over()
-            || schedules
-                .any(|schedule| schedule.owner == task.by && schedule.plan.task == task.spec)
+        if is_own || is_known || task.is_over() {
+            return true;
+        }
+
+        self.schedules
+            .iter()
+            .any(|(_, schedule)| schedule.owner == task.by && schedule.plan.task == task.spec)
     }
 }
 
+/// Returns the ids of the tasks that wait or run.
 fn open_tasks(tasks: &Tasks) -> BTreeSet<u64> {
     tasks
         .open_queues()

@@ -41,6 +41,7 @@ pub(super) struct AppliedProposals(BTreeMap<u64, ProposerProcess>);
 struct ProposerProcess {
     /// Lowest proposal number that the process still waits for.
     oldest: u64,
+    /// Outcomes by proposal number, from `oldest` on.
     outcomes: BTreeMap<u64, ApplyResult>,
     /// Raft clock at the last proposal.
     last_proposal_at: u64,
@@ -54,17 +55,23 @@ impl AppliedProposals {
     /// Returns the outcome of an applied or abandoned proposal; `None` if the proposal is to be
     /// applied. Also drops the outcomes that are no longer needed.
     pub(super) fn find(&mut self, id: ProposalId, clock: u64) -> Option<ApplyResult> {
+        // The table grows only when a new process appears, so that is when ended ones are dropped.
         if !self.0.contains_key(&id.process) {
             self.0.retain(|_, process| {
                 process.last_proposal_at.saturating_add(Self::PROCESS_TTL) > clock
             });
         }
+
         let process = self.0.entry(id.process).or_default();
         process.last_proposal_at = clock;
+
+        // The process has learned the outcomes below `oldest`, and will not ask for them again.
         if process.oldest < id.oldest {
             process.oldest = id.oldest;
             process.outcomes = process.outcomes.split_off(&id.oldest);
         }
+
+        // Its outcome is gone, so a late duplicate must be rejected, or it could be applied twice.
         if id.number < process.oldest {
             return Some(Err(ApplyError::Abandoned));
         }

@@ -1,5 +1,9 @@
-//! Assertions of a request that the cluster state cannot verify. The Raft leader checks them
-//! against the data of its own node.
+//! Assertions of a request that the cluster state cannot verify.
+//!
+//! The cluster state does not know where an agent runs, who started it, or which member is the
+//! *steward* of a key: the live member that rendezvous hashing selects to act for that key. This
+//! module extracts what a proposal asserts about these facts. The Raft leader checks the assertions
+//! against the data of its own node before it appends the proposal.
 
 use std::collections::BTreeSet;
 
@@ -27,37 +31,54 @@ impl Proposal {
     /// node.
     #[must_use]
     pub fn hosts(&self, actor: NodeId) -> BTreeSet<(Name, NodeId)> {
+        let mut hosts = BTreeSet::new();
+
         match self {
             Self::Sessions(sessions::SessionCommand::Answer { agent, .. }) => {
-                [(agent.clone(), actor)].into()
+                hosts.insert((agent.clone(), actor));
             }
             // The node of a participant reports its responses without a signature.
-            Self::Sessions(sessions::SessionCommand::Start(plan)) => plan
-                .participants
-                .iter()
-                .filter(|(_, instance)| instance.as_ref().is_some_and(|at| at.node == actor))
-                .map(|(agent, _)| (agent.clone(), actor))
-                .collect(),
+            Self::Sessions(sessions::SessionCommand::Start(plan)) => {
+                for (agent, instance) in &plan.participants {
+                    if let Some(instance) = instance
+                        && instance.node == actor
+                    {
+                        hosts.insert((agent.clone(), actor));
+                    }
+                }
+            }
             Self::Economics(command) => {
+                // A command lists its parties only through a mutable borrow.
                 let mut command = command.clone();
-                let agent = |party: &mut Party| match party {
-                    Party::Agent { name, .. } => Some((name.clone(), actor)),
-                    Party::Owner => None,
-                };
-                command.parties_mut().into_iter().filter_map(agent).collect()
+                for party in command.parties_mut() {
+                    match party {
+                        Party::Agent { name, .. } => {
+                            hosts.insert((name.clone(), actor));
+                        }
+                        Party::Owner => {}
+                    }
+                }
             }
             Self::Tasks(tasks::TaskCommand::Submit(tasks)) => {
-                let payers = tasks.iter().filter_map(|task| task.pay.as_ref()?.by.as_ref());
-                payers.map(|(agent, _)| (agent.clone(), actor)).collect()
+                for task in tasks {
+                    if let Some(pay) = &task.pay
+                        && let Some((payer, _)) = &pay.by
+                    {
+                        hosts.insert((payer.clone(), actor));
+                    }
+                }
             }
             Self::Tasks(tasks::TaskCommand::Assign { choices, .. }) => {
-                let payee = |choice: &tasks::TaskAssignment| {
-                    choice.price.map(|price| (choice.agent.clone(), price.to))
-                };
-                choices.iter().filter_map(payee).collect()
+                for choice in choices {
+                    if let Some(price) = choice.price {
+                        hosts.insert((choice.agent.clone(), price.to));
+                    }
+                }
             }
             Self::Questions(questions::QuestionCommand::Ask(plan)) => {
-                plan.agent.iter().map(|agent| (agent.clone(), actor)).collect()
+                if let Some(agent) = &plan.agent {
+                    hosts.insert((agent.clone(), actor));
+                }
             }
             Self::Sessions(_)
             | Self::Tasks(_)
@@ -68,14 +89,17 @@ impl Proposal {
             | Self::Settings(_)
             | Self::Quota(_)
             | Self::Names(_)
-            | Self::ResetRate(_) => BTreeSet::new(),
+            | Self::ResetRate(_) => {}
         }
+
+        hosts
     }
 
     /// Returns the assertion about an agent that the request relies on.
     #[must_use]
     pub fn assertion(&self) -> Option<Assertion> {
         let Self::Economics(command) = self else { return None };
+
         match command {
             market::EconomicsCommand::Close { agent, owner } => {
                 Some(Assertion::Owned { agent: agent.clone(), owner: *owner })
@@ -88,29 +112,24 @@ impl Proposal {
     }
 
     /// Returns the steward keys of the work that `actor` reports: only the steward of each key may
-    /// make the report. A node itself reports the ends of its jobs.
+    /// make the report.
     #[must_use]
     pub fn steward_keys(&self, actor: NodeId, state: &ClusterState) -> BTreeSet<String> {
-        // A report on a finished task has no effect.
-        let open_task = |id| state.tasks().get(id).filter(|task| !task.is_over());
-        let queue_keys = |tasks: &mut dyn Iterator<Item = u64>| {
-            let queues: BTreeSet<_> =
-                tasks.filter_map(|id| Some(&open_task(id)?.spec.queue)).collect();
-            queues.into_iter().map(|queue| format!("tasks/{queue}")).collect()
-        };
         match self {
             Self::Sessions(sessions::SessionCommand::RecordResponses { session, .. }) => {
                 [Session::steward_key(*session)].into()
             }
             Self::Tasks(tasks::TaskCommand::Assign { choices, .. }) => {
-                queue_keys(&mut choices.iter().map(|choice| choice.task))
+                queue_keys(choices.iter().filter_map(|choice| open_task(state, choice.task)))
             }
             Self::Tasks(tasks::TaskCommand::Settle(settlements)) => {
+                // A node reports the ends of its own jobs itself, without being their steward.
                 let node = Name::from_node_id(actor);
-                let is_own_job =
-                    |task: &Task| task.spec.queue.is_job() && task.is_assigned_to(&node);
-                let task_ids = settlements.iter().map(|end| end.task);
-                queue_keys(&mut task_ids.filter(|id| !open_task(*id).is_some_and(is_own_job)))
+                let other_tasks = settlements
+                    .iter()
+                    .filter_map(|settlement| open_task(state, settlement.task))
+                    .filter(|task| !(task.spec.queue.is_job() && task.is_assigned_to(&node)));
+                queue_keys(other_tasks)
             }
             Self::Economics(market::EconomicsCommand::Reservation(command)) => {
                 command.steward_key().into_iter().collect()
@@ -131,4 +150,16 @@ impl Proposal {
             | Self::ResetRate(_) => BTreeSet::new(),
         }
     }
+}
+
+/// Returns a task unless it has ended. A report on an ended task has no effect, so any member may
+/// make it.
+fn open_task(state: &ClusterState, id: u64) -> Option<&Task> {
+    state.tasks().get(id).filter(|task| !task.is_over())
+}
+
+/// Returns the steward keys of the queues to which `tasks` belong.
+fn queue_keys<'a>(tasks: impl Iterator<Item = &'a Task>) -> BTreeSet<String> {
+    let queues: BTreeSet<_> = tasks.map(|task| &task.spec.queue).collect();
+    queues.into_iter().map(|queue| format!("tasks/{queue}")).collect()
 }

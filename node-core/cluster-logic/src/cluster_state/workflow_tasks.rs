@@ -1,4 +1,7 @@
-//! Tasks of workflows: submitted in the entries that make them due.
+//! Tasks of workflows, and the files that future jobs need.
+//!
+//! The log entry that makes a step of a workflow due also submits the task of that step. No node
+//! has to drive a workflow, so no failure can leave it stuck between two steps.
 
 use std::collections::BTreeSet;
 
@@ -11,24 +14,36 @@ use crate::{
 };
 
 impl ClusterState {
-    /// Returns the files that the open jobs of the submitter `node`, its schedules, and later steps
-    /// of its workflows need, each once.
+    /// Returns the files that the submitter `node` still needs, without duplicates: for its open
+    /// jobs, its schedules, and the later steps of its workflows.
     #[must_use]
     pub fn job_inputs(&self, node: NodeId) -> Vec<ContentId> {
-        let step_files = self.workflows.iter().flat_map(|workflow| workflow.files(node));
-        let schedules = self.schedules.iter().filter(|(_, schedule)| schedule.owner == node);
-        let schedule_files = schedules.flat_map(|(_, schedule)| schedule.plan.task.job_inputs());
-        let job_files = self.tasks.job_inputs(node);
-        let files: BTreeSet<_> = step_files.chain(schedule_files).chain(job_files).collect();
+        let mut files: BTreeSet<ContentId> = BTreeSet::new();
+        files.extend(self.tasks.job_inputs(node));
+
+        for (_, schedule) in self.schedules.iter() {
+            if schedule.owner == node {
+                files.extend(schedule.plan.task.job_inputs());
+            }
+        }
+
+        for workflow in self.workflows.iter() {
+            files.extend(workflow.files(node));
+        }
+
         files.into_iter().collect()
     }
 
     /// Returns the files that the schedules of all nodes need, each with the node that keeps them.
     #[must_use]
     pub fn schedule_inputs(&self) -> Vec<(ContentId, NodeId)> {
-        let schedules = self.schedules.iter().map(|(_, schedule)| schedule);
-        let inputs = schedules.map(|schedule| (schedule.plan.task.job_inputs(), schedule.owner));
-        inputs.flat_map(|(files, owner)| files.map(move |file| (file, owner))).collect()
+        let mut inputs = Vec::new();
+        for (_, schedule) in self.schedules.iter() {
+            for file in schedule.plan.task.job_inputs() {
+                inputs.push((file, schedule.owner));
+            }
+        }
+        inputs
     }
 
     /// Applies a command of workflows, and submits the tasks that follow.

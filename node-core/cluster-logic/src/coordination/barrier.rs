@@ -1,5 +1,8 @@
 //! Reusable barriers: a fixed number of parties wait until all have arrived.
 //!
+//! Each use of a barrier is a *generation*. It begins with the first arrival, and ends when the
+//! barrier opens or breaks. The outcome is kept for a while, so that the parties can look it up.
+//!
 //! Reuse by generations follows Mellor-Crummey and Scott, *Algorithms for scalable synchronization*
 //! (1991), section 3. A party that leaves breaks the barrier for all, as in Java's `CyclicBarrier`.
 
@@ -42,6 +45,7 @@ impl Barriers {
         self.0.get(barrier)
     }
 
+    /// Adds `party` to a barrier that opens once `parties` have arrived. Creates it if necessary.
     pub(super) fn arrive(
         &mut self,
         revision: u64,
@@ -53,6 +57,7 @@ impl Barriers {
         if !(1..=max_parties).contains(&parties) {
             return Err(CoordinationError::Parties { barrier, parties: max_parties });
         }
+
         if !self.0.contains_key(&barrier) {
             self.ensure_capacity()?;
         }
@@ -79,33 +84,37 @@ impl Barriers {
         generation: u64,
         by: LeaseHolder,
     ) -> CoordinationResult {
-        let is_current_generation =
-            |existing: &&mut Barrier| existing.generation == generation && generation > 0;
-        let Some(barrier_state) = self.0.get_mut(barrier).filter(is_current_generation) else {
-            return Err(CoordinationError::GenerationEnded {
-                barrier: barrier.clone(),
-                generation,
-            });
-        };
-        barrier_state.end(BarrierOutcome::Broken { by, cause: BarrierBreak::Interrupted });
-        Ok(CoordinationResponse::Free)
+        // The generation 0 stands for a barrier at which no party waits.
+        if let Some(barrier_state) = self.0.get_mut(barrier)
+            && barrier_state.generation == generation
+            && generation > 0
+        {
+            barrier_state.end(BarrierOutcome::Broken { by, cause: BarrierBreak::Interrupted });
+            return Ok(CoordinationResponse::Free);
+        }
+
+        Err(CoordinationError::GenerationEnded { barrier: barrier.clone(), generation })
     }
 
     pub(super) fn remove_node(&mut self, node: NodeId, before: u64) {
-        self.0.values_mut().for_each(|barrier| barrier.remove_node(node, before));
+        for barrier in self.0.values_mut() {
+            barrier.remove_node(node, before);
+        }
     }
 
     /// Evicts the barrier that has been idle for longest if the capacity is reached.
     fn ensure_capacity(&mut self) -> Result<(), CoordinationError> {
-        if let Err(full_error) = check_capacity(self.0.len()) {
-            let idle_barriers = self.0.iter().filter(|(_, barrier)| barrier.arrived.is_empty());
-            let last_generation =
-                |barrier: &Barrier| barrier.ended.back().map_or(0, |(generation, _)| *generation);
-            let oldest = idle_barriers
-                .min_by_key(|(_, barrier)| last_generation(barrier))
-                .map(|(name, _)| name.clone());
-            self.0.remove(&oldest.ok_or(full_error)?);
-        }
+        let Err(full_error) = check_capacity(self.0.len()) else { return Ok(()) };
+
+        let oldest_idle = self
+            .0
+            .iter()
+            .filter(|(_, barrier)| barrier.arrived.is_empty())
+            .min_by_key(|(_, barrier)| barrier.last_ended_generation())
+            .map(|(name, _)| name.clone());
+        let Some(name) = oldest_idle else { return Err(full_error) };
+
+        self.0.remove(&name);
         Ok(())
     }
 }
@@ -125,6 +134,7 @@ impl Barrier {
         party: LeaseHolder,
         parties: u32,
     ) -> CoordinationResult {
+        // The first arrival starts a generation and sets its size. Later arrivals must agree.
         if self.arrived.is_empty() {
             self.parties = parties;
             self.generation = revision;
@@ -134,13 +144,16 @@ impl Barrier {
                 parties: self.parties,
             });
         }
+
         let generation = self.generation;
         self.arrived.entry(party).or_insert(revision);
+
         let arrived_count = u32::try_from(self.arrived.len()).unwrap_or(u32::MAX);
         debug_assert!(arrived_count <= parties, "L3: a barrier stayed closed with all its parties");
         if arrived_count == parties {
             self.end(BarrierOutcome::Opened);
         }
+
         Ok(CoordinationResponse::Arrived { generation, missing: parties - arrived_count })
     }
 
@@ -153,11 +166,12 @@ impl Barrier {
 
     /// Breaks the generation if a party of a lost node arrived no later than the revision `before`.
     fn remove_node(&mut self, node: NodeId, before: u64) {
-        let is_lost_party =
-            |(party, since): &(&LeaseHolder, &u64)| party.node == node && **since <= before;
-        if let Some((by, _)) = self.arrived.iter().find(is_lost_party) {
-            let by = by.clone();
-            self.end(BarrierOutcome::Broken { by, cause: BarrierBreak::NodeLost });
+        for (party, &arrived_at) in &self.arrived {
+            if party.node == node && arrived_at <= before {
+                let by = party.clone();
+                self.end(BarrierOutcome::Broken { by, cause: BarrierBreak::NodeLost });
+                return;
+            }
         }
     }
 
@@ -171,12 +185,19 @@ impl Barrier {
             .map(|(_, outcome)| outcome)
     }
 
+    /// Returns the last generation that has ended, or 0.
+    pub(super) fn last_ended_generation(&self) -> u64 {
+        self.ended.back().map_or(0, |(generation, _)| *generation)
+    }
+
+    /// Records the outcome of the current generation, and empties the barrier for the next one.
     fn end(&mut self, outcome: BarrierOutcome) {
         if self.ended.len() == Self::MAX_PAST_GENERATIONS {
             self.ended.pop_front();
         }
         self.ended.push_back((self.generation, outcome));
         debug_assert!(self.ended.len() <= Self::MAX_PAST_GENERATIONS, "L5: too many generations");
+
         self.generation = 0;
         self.arrived.clear();
     }

@@ -1,7 +1,8 @@
 //! Events caused by coordination commands.
 //!
-//! [`PreviousState`] captures the affected state before a command is applied and compares it afterwards,
-//! so the primitives need not emit events.
+//! The primitives emit no events themselves. Instead, the cluster state captures a
+//! [`PreviousState`] before it applies a command, and compares it with the state afterwards. The
+//! differences become the events of the change log.
 
 use covey_types::{
     event::{EventKind, Excerpt, ReleaseReason},
@@ -9,57 +10,83 @@ use covey_types::{
     lease::{LeaseHolder, LockKey},
 };
 
-use crate::coordination::{Coordination, CoordinationCommand};
+use crate::coordination::{Barrier, Coordination, CoordinationCommand, Lease};
 
 /// Affected state before a command is applied.
 #[derive(Debug)]
 pub(crate) enum PreviousState {
+    /// The command causes no events.
     Nothing,
-    /// Lock key; for a command that ends a lease, also the holder, the token and the reason.
-    Lock(LockKey, Option<(LeaseHolder, u64, ReleaseReason)>),
+    /// Lock, with the lease that the command may end.
+    Lock(LockKey, Option<EndingLease>),
     /// Barriers, each with its last completed generation.
     Barriers(Vec<(Name, u64)>),
     /// Counter, with its value if it exists.
     Counter(Name, Option<i64>),
     /// Variable, with its value and version if it exists.
-    Variable(Name, Option<(Excerpt, u64)>),
+    Variable(Name, Option<VersionedValue>),
     /// Question, with its answer if it is settled.
     Question(Name, Option<Excerpt>),
+}
+
+/// Lease that a command is about to end.
+#[derive(Debug)]
+pub(crate) struct EndingLease {
+    holder: LeaseHolder,
+    token: u64,
+    reason: ReleaseReason,
+}
+
+/// Value of a variable, shortened for an event.
+#[derive(Debug, PartialEq)]
+pub(crate) struct VersionedValue {
+    value: Excerpt,
+    version: u64,
 }
 
 impl PreviousState {
     /// Captures the state that `command` may change.
     pub(crate) fn capture(state: &Coordination, command: &CoordinationCommand) -> Self {
-        let capture_lease = |lock: &LockKey, token: u64, reason: ReleaseReason| {
-            let current_lease =
-                state.lock_state(lock).and_then(|lock_state| lock_state.lease(token));
-            let ending_lease = current_lease.map(|lease| (lease.holder.clone(), token, reason));
-            Self::Lock(lock.clone(), ending_lease)
-        };
         match command {
             CoordinationCommand::Acquire { lock, .. } => Self::Lock(lock.clone(), None),
             CoordinationCommand::Release { lock, token } => {
-                capture_lease(lock, *token, ReleaseReason::Released)
+                Self::capture_lease(state, lock, *token, ReleaseReason::Released)
             }
             CoordinationCommand::Revoke { lock, token } => {
-                capture_lease(lock, *token, ReleaseReason::Revoked)
+                Self::capture_lease(state, lock, *token, ReleaseReason::Revoked)
             }
             CoordinationCommand::Expire { lock, token, .. } => {
-                capture_lease(lock, *token, ReleaseReason::Expired)
+                Self::capture_lease(state, lock, *token, ReleaseReason::Expired)
             }
+            CoordinationCommand::Withdraw { lock, holder, request_revision, .. } => {
+                // The request may have been granted meanwhile, and its lease may end with it.
+                let Some(lock_state) = state.lock_state(lock) else { return Self::Nothing };
+                let granted_lease = lock_state
+                    .leases
+                    .iter()
+                    .find(|lease| lease.was_granted_for(holder, *request_revision));
+                let Some(lease) = granted_lease else { return Self::Nothing };
+
+                Self::capture_lease(state, lock, lease.token, ReleaseReason::Released)
+            }
+            CoordinationCommand::Renew { .. } => Self::Nothing,
+
             CoordinationCommand::Arrive { barrier, .. }
             | CoordinationCommand::Leave { barrier, .. }
             | CoordinationCommand::Break { barrier, .. } => {
-                Self::Barriers(vec![(barrier.clone(), last_ended_generation(state, barrier))])
+                let generation = state.barrier(barrier).map_or(0, Barrier::last_ended_generation);
+                Self::Barriers(vec![(barrier.clone(), generation)])
             }
             CoordinationCommand::Depart { node, .. } => {
-                let affected_barriers = state.barriers().filter(|(_, barrier_state)| {
-                    barrier_state.arrived.keys().any(|party| party.node == *node)
-                });
-                let generations = affected_barriers
-                    .map(|(name, _)| (name.clone(), last_ended_generation(state, name)));
-                Self::Barriers(generations.collect())
+                let mut affected_barriers = Vec::new();
+                for (name, barrier) in state.barriers() {
+                    if barrier.arrived.keys().any(|party| party.node == *node) {
+                        affected_barriers.push((name.clone(), barrier.last_ended_generation()));
+                    }
+                }
+                Self::Barriers(affected_barriers)
             }
+
             CoordinationCommand::Add { counter, .. } | CoordinationCommand::Discard { counter } => {
                 Self::Counter(counter.clone(), counter_value(state, counter))
             }
@@ -73,19 +100,24 @@ impl PreviousState {
                 Self::Question(question.clone(), answer(state, question))
             }
             CoordinationCommand::Fenced { command, .. } => Self::capture(state, command),
-            CoordinationCommand::Withdraw { lock, holder, request_revision, .. } => {
-                let mut leases =
-                    state.lock_state(lock).into_iter().flat_map(|lock_state| &lock_state.leases);
-                match leases.find(|lease| lease.was_granted_for(holder, *request_revision)) {
-                    Some(lease) => capture_lease(lock, lease.token, ReleaseReason::Released),
-                    None => Self::Nothing,
-                }
-            }
-            CoordinationCommand::Renew { .. } => Self::Nothing,
         }
     }
 
-    /// Returns the events caused by the command at the revision `revision`.
+    fn capture_lease(
+        state: &Coordination,
+        lock: &LockKey,
+        token: u64,
+        reason: ReleaseReason,
+    ) -> Self {
+        let ending_lease = find_lease(state, lock, token).map(|lease| EndingLease {
+            holder: lease.holder.clone(),
+            token,
+            reason,
+        });
+        Self::Lock(lock.clone(), ending_lease)
+    }
+
+    /// Returns the events caused by the command that was applied at `revision` and led to `state`.
     pub(crate) fn changes(self, revision: u64, state: &Coordination) -> Vec<EventKind> {
         match self {
             Self::Nothing => Vec::new(),
@@ -99,20 +131,19 @@ impl PreviousState {
                 (Some(value), None) => {
                     vec![EventKind::CounterRemoved { counter, value: value.to_string() }]
                 }
-                (None, None) | (Some(_), Some(_)) => Vec::new(),
+                _ => Vec::new(),
             },
             Self::Variable(variable, previous) => {
                 let current = variable_state(state, &variable);
                 if previous == current {
                     return Vec::new();
                 }
-                let (old, old_version) =
-                    previous.map_or((None, 0), |(old, version)| (Some(old), version));
-                let new = current.map(|(new, _)| new);
+
+                let old_version = previous.as_ref().map_or(0, |previous| previous.version);
                 vec![EventKind::VariableChanged {
                     variable,
-                    old,
-                    new,
+                    old: previous.map(|previous| previous.value),
+                    new: current.map(|current| current.value),
                     old_version,
                     version: revision,
                 }]
@@ -120,64 +151,63 @@ impl PreviousState {
             Self::Question(question, previous) => match (previous, answer(state, &question)) {
                 (None, Some(answer)) => vec![EventKind::QuestionSettled { question, answer }],
                 (Some(answer), None) => vec![EventKind::QuestionReopened { question, answer }],
-                (None, None) | (Some(_), Some(_)) => Vec::new(),
+                _ => Vec::new(),
             },
         }
     }
 }
 
-/// Returns the events for the end of `ending_lease`, if that lease has ended, and for a lease granted at
-/// the revision `revision`.
+/// Returns the events for the end of `ending_lease`, and for a lease granted at `revision`.
 fn lease_events(
     revision: u64,
     state: &Coordination,
     lock: LockKey,
-    ending_lease: Option<(LeaseHolder, u64, ReleaseReason)>,
+    ending_lease: Option<EndingLease>,
 ) -> Vec<EventKind> {
-    let find_lease = |token| state.lock_state(&lock).and_then(|lock_state| lock_state.lease(token));
-    let ended_lease = ending_lease.filter(|(_, token, _)| find_lease(*token).is_none());
+    let mut events = Vec::new();
+
+    // The lease may have survived the command, as when a renewal came just before its expiry.
+    if let Some(EndingLease { holder, token, reason }) = ending_lease
+        && find_lease(state, &lock, token).is_none()
+    {
+        events.push(EventKind::LeaseEnded { lock: lock.clone(), holder, token, reason });
+    }
+
     // The fencing token is the revision of the grant.
-    let new_holder = find_lease(revision).map(|lease| lease.holder.clone());
-    let ended_event = ended_lease.map(|(holder, token, reason)| EventKind::LeaseEnded {
-        lock: lock.clone(),
-        holder,
-        token,
-        reason,
-    });
-    let granted_event =
-        new_holder.map(|holder| EventKind::LeaseGranted { lock, holder, token: revision });
-    ended_event.into_iter().chain(granted_event).collect()
+    if let Some(lease) = find_lease(state, &lock, revision) {
+        let holder = lease.holder.clone();
+        events.push(EventKind::LeaseGranted { lock, holder, token: revision });
+    }
+
+    events
 }
 
+/// Returns the event for a generation that has ended since `previous_generation` did.
 fn barrier_event(
     state: &Coordination,
     barrier: Name,
     previous_generation: u64,
 ) -> Option<EventKind> {
     let barrier_state = state.barrier(&barrier)?;
-    let (generation, outcome) = barrier_state
-        .ended
-        .back()
-        .filter(|(ended_generation, _)| *ended_generation != previous_generation)?
-        .clone();
+    let (generation, outcome) = barrier_state.ended.back()?.clone();
+    if generation == previous_generation {
+        return None;
+    }
+
     Some(EventKind::BarrierEnded { barrier, generation, parties: barrier_state.parties, outcome })
 }
 
-/// Returns the last completed generation of a barrier, or 0.
-fn last_ended_generation(state: &Coordination, barrier: &Name) -> u64 {
-    state
-        .barrier(barrier)
-        .and_then(|barrier_state| barrier_state.ended.back())
-        .map_or(0, |(generation, _)| *generation)
+fn find_lease<'a>(state: &'a Coordination, lock: &LockKey, token: u64) -> Option<&'a Lease> {
+    state.lock_state(lock)?.lease(token)
 }
 
 fn counter_value(state: &Coordination, counter: &Name) -> Option<i64> {
     state.existing_counter(counter).map(|counter| counter.value)
 }
 
-fn variable_state(state: &Coordination, variable: &Name) -> Option<(Excerpt, u64)> {
+fn variable_state(state: &Coordination, variable: &Name) -> Option<VersionedValue> {
     let last_write = &state.variable(variable)?.last;
-    Some((Excerpt::new(&last_write.value), last_write.version))
+    Some(VersionedValue { value: Excerpt::new(&last_write.value), version: last_write.version })
 }
 
 fn answer(state: &Coordination, question: &Name) -> Option<Excerpt> {

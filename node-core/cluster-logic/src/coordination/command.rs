@@ -1,4 +1,8 @@
 //! Commands of the coordination primitives and their results.
+//!
+//! Commands travel through the Raft log, and every node applies them in the same order. The
+//! *revision* of a command is its number in that order. Revisions identify queued requests, and
+//! serve as versions of values and as *fencing tokens*, which tell the grants of a lock apart.
 
 use std::time::Duration;
 
@@ -158,10 +162,12 @@ impl CoordinationCommand {
     ///
     /// [`CoordinationError::NodeOnly`].
     pub fn check_for_user(&self) -> Result<(), CoordinationError> {
-        match self.lock_key().filter(|lock| lock.kind.is_node_only()) {
-            Some(lock) => Err(CoordinationError::NodeOnly { lock: lock.clone() }),
-            None => Ok(()),
+        if let Some(lock) = self.lock_key()
+            && lock.kind.is_node_only()
+        {
+            return Err(CoordinationError::NodeOnly { lock: lock.clone() });
         }
+        Ok(())
     }
 
     /// Returns the key of the lock whose lease or queue the command changes.
@@ -215,10 +221,12 @@ impl CoordinationCommand {
     /// Returns `true` if `member` may propose the command. Expiry is reserved for the Raft leader.
     #[must_use]
     pub fn is_allowed_for(&self, member: NodeId) -> bool {
+        // Only a node itself may touch the lease on its names.
         let names_owner = self.lock_key().and_then(LockKey::named_node);
         if names_owner.is_some_and(|node| node != member) {
             return false;
         }
+
         match self {
             Self::Acquire { holder, .. }
             | Self::Withdraw { holder, .. }

@@ -1,4 +1,8 @@
 //! Lease table of all locks, elections and semaphores.
+//!
+//! The three are one mechanism: a *lock* with a number of permits, each of which is granted as a
+//! lease. The table validates requests, and passes them to the [`LockState`] concerned. It has an
+//! entry only for a lock that is held: the first lease creates the entry, and the last removes it.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -36,15 +40,18 @@ impl LeaseTable {
         self.0.iter()
     }
 
+    /// Returns the active leases of all locks, each with its duration.
     pub(super) fn leases(&self) -> impl Iterator<Item = (ActiveLease, Duration)> {
         self.0.iter().flat_map(|(lock, lock_state)| {
             lock_state.leases.iter().map(|lease| {
-                let Lease { token, renewed, lease, .. } = *lease;
-                (ActiveLease { lock: lock.clone(), token, renewed }, lease)
+                let Lease { token, renewed, lease: duration, .. } = *lease;
+                (ActiveLease { lock: lock.clone(), token, renewed }, duration)
             })
         })
     }
 
+    /// Grants `holder` a lease for the duration `lease`. If no permit is free, the request is
+    /// queued if `wait` is set, and fails otherwise.
     pub(super) fn acquire(
         &mut self,
         revision: u64,
@@ -61,16 +68,20 @@ impl LeaseTable {
                 max_ms: max.saturating_millis(),
             });
         }
-        let max = if lock.kind == LockKind::Semaphore { LockState::MAX_PERMITS } else { 1 };
-        if !(1..=max).contains(&permits) {
-            return Err(CoordinationError::Permits { lock, permits: max });
+
+        let max_permits = if lock.kind == LockKind::Semaphore { LockState::MAX_PERMITS } else { 1 };
+        if !(1..=max_permits).contains(&permits) {
+            return Err(CoordinationError::Permits { lock, permits: max_permits });
         }
+
+        // The first holder has fixed the number of permits, and later requests must agree.
         if let Some(lock_state) = self.0.get_mut(&lock) {
             if lock_state.permits != permits {
                 return Err(CoordinationError::Permits { permits: lock_state.permits, lock });
             }
             return lock_state.acquire(revision, &lock, holder, lease, wait);
         }
+
         check_capacity(self.0.len())?;
         let lock_state = self.0.entry(lock.clone()).or_insert_with(|| LockState::new(permits));
         lock_state.acquire(revision, &lock, holder, lease, wait)
@@ -82,12 +93,12 @@ impl LeaseTable {
         lock: &LockKey,
         token: u64,
     ) -> CoordinationResult {
-        self.lease(lock, token)?;
-        if let Some(lease) = self.0.get_mut(lock).and_then(|lock_state| lock_state.lease_mut(token))
-        {
-            lease.renewed = revision;
-            lease.request_revisions.clear();
-        }
+        let lease = self.0.get_mut(lock).and_then(|lock_state| lock_state.lease_mut(token));
+        let Some(lease) = lease else {
+            return Err(CoordinationError::Fenced { lock: lock.clone(), token });
+        };
+
+        lease.renew(revision);
         Ok(CoordinationResponse::Held { token })
     }
 
@@ -97,6 +108,7 @@ impl LeaseTable {
         lock: &LockKey,
         token: u64,
     ) -> CoordinationResult {
+        // A holder whose lease has ended already must learn of that by an error.
         self.lease(lock, token)?;
         self.end_lease(revision, lock, token);
         Ok(CoordinationResponse::Free)
@@ -122,7 +134,7 @@ impl LeaseTable {
     /// set, the lease is released instead, unless it was renewed or another request shares it.
     pub(super) fn withdraw_request(
         &mut self,
-        index: u64,
+        revision: u64,
         lock: &LockKey,
         holder: &LeaseHolder,
         request_revision: u64,
@@ -130,6 +142,7 @@ impl LeaseTable {
     ) -> CoordinationResponse {
         let Some(lock_state) = self.0.get_mut(lock) else { return CoordinationResponse::Free };
         lock_state.remove_queued(|waiter, since| waiter == holder && since == request_revision);
+
         let Some(lease) = lock_state.leases.iter_mut().find(|lease| lease.holder == *holder) else {
             return CoordinationResponse::Free;
         };
@@ -137,20 +150,22 @@ impl LeaseTable {
         if !client_gone {
             return CoordinationResponse::Held { token };
         }
+
         if lease.was_granted_for(holder, request_revision) {
-            lease.request_revisions.retain(|revision| *revision != request_revision);
+            lease.request_revisions.retain(|other| *other != request_revision);
             if lease.request_revisions.is_empty() {
-                self.end_lease(index, lock, token);
+                self.end_lease(revision, lock, token);
             }
         }
+
         CoordinationResponse::Free
     }
 
     /// Removes the requests that `node` queued up to and including the revision `before`.
     pub(super) fn remove_node(&mut self, node: NodeId, before: u64) {
-        let is_from_node =
-            |waiter: &LeaseHolder, revision| waiter.node == node && revision <= before;
-        self.0.values_mut().for_each(|lock_state| lock_state.remove_queued(is_from_node));
+        for lock_state in self.0.values_mut() {
+            lock_state.remove_queued(|waiter, revision| waiter.node == node && revision <= before);
+        }
     }
 
     /// Checks that `node`, and `agent` if there is one, holds the lease. The token alone proves
@@ -169,17 +184,21 @@ impl LeaseTable {
         Err(CoordinationError::NotHolder { lock: lock.clone(), holder: holder.clone() })
     }
 
+    /// Returns the lease with this token, or the error `Fenced` if that lease is not active.
     pub(super) fn lease(&self, lock: &LockKey, token: u64) -> Result<&Lease, CoordinationError> {
-        let lease = self.0.get(lock).and_then(|lock_state| lock_state.lease(token));
-        lease.ok_or_else(|| CoordinationError::Fenced { lock: lock.clone(), token })
+        self.0
+            .get(lock)
+            .and_then(|lock_state| lock_state.lease(token))
+            .ok_or_else(|| CoordinationError::Fenced { lock: lock.clone(), token })
     }
 
-    fn end_lease(&mut self, index: u64, lock: &LockKey, token: u64) {
-        if let Some(lock_state) = self.0.get_mut(lock) {
-            lock_state.end_lease(index, token);
-            if lock_state.leases.is_empty() {
-                self.0.remove(lock);
-            }
+    fn end_lease(&mut self, revision: u64, lock: &LockKey, token: u64) {
+        let Some(lock_state) = self.0.get_mut(lock) else { return };
+        lock_state.end_lease(revision, token);
+
+        // A waiter would have received the permit, so a lock without leases has no queue either.
+        if lock_state.leases.is_empty() {
+            self.0.remove(lock);
         }
     }
 }

@@ -14,6 +14,7 @@ use crate::coordination::{CoordinationError, CoordinationResponse, CoordinationR
 /// Leases and queue of a held lock; a free lock has no entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LockState {
+    /// Maximum number of leases at a time: 1 except for semaphores.
     pub permits: u32,
     /// Active leases, in the order of their grants.
     pub leases: Vec<Lease>,
@@ -47,10 +48,23 @@ pub struct Waiter {
 }
 
 impl Lease {
+    /// Records a renewal at `revision`.
+    pub(super) fn renew(&mut self, revision: u64) {
+        self.renewed = revision;
+        self.request_revisions.clear();
+    }
+
     /// Returns `true` if this lease was granted to the request that `holder` queued at
     /// `request_revision`.
     pub(super) fn was_granted_for(&self, holder: &LeaseHolder, request_revision: u64) -> bool {
         self.holder == *holder && self.request_revisions.contains(&request_revision)
+    }
+}
+
+impl Waiter {
+    /// Returns the holder and the revision of each queued request.
+    pub(super) fn requests(&self) -> impl Iterator<Item = (&LeaseHolder, u64)> {
+        self.request_revisions.iter().map(|revision| (&self.holder, *revision))
     }
 }
 
@@ -72,7 +86,7 @@ impl LockState {
     /// renewed.
     pub(super) fn acquire(
         &mut self,
-        index: u64,
+        revision: u64,
         lock: &LockKey,
         holder: LeaseHolder,
         lease: Duration,
@@ -80,44 +94,66 @@ impl LockState {
     ) -> CoordinationResult {
         if let Some(current_lease) = self.leases.iter_mut().find(|lease| lease.holder == holder) {
             current_lease.lease = lease;
-            current_lease.renewed = index;
-            current_lease.request_revisions.clear();
+            current_lease.renew(revision);
             return Ok(CoordinationResponse::Held { token: current_lease.token });
         }
+
         if self.has_free_permit() {
             debug_assert!(self.queue.is_empty(), "L2: a request passes the queue");
-            self.leases.push(Lease {
-                holder,
-                token: index,
-                lease,
-                renewed: index,
-                request_revisions: vec![],
-            });
-            debug_assert!(self.is_within_permits(), "L1: more leases than permits");
-            return Ok(CoordinationResponse::Held { token: index });
+            self.grant(revision, Waiter { holder, lease, request_revisions: Vec::new() });
+            return Ok(CoordinationResponse::Held { token: revision });
         }
+
         if !wait {
-            let holder = self.leases.first().map_or(holder, |lease| lease.holder.clone());
-            return Err(CoordinationError::Held { lock: lock.clone(), holder });
+            let current_holder = self.leases.first().map_or(holder, |lease| lease.holder.clone());
+            return Err(CoordinationError::Held { lock: lock.clone(), holder: current_holder });
         }
-        if self.queue.iter().map(|waiter| waiter.request_revisions.len()).sum::<usize>()
-            >= Self::QUEUE_CAPACITY
-        {
+
+        self.enqueue(revision, lock, holder, lease)
+    }
+
+    /// Gives a free permit to `waiter`. The revision becomes the fencing token (L1).
+    fn grant(&mut self, revision: u64, waiter: Waiter) {
+        let Waiter { holder, lease, request_revisions } = waiter;
+        self.leases.push(Lease {
+            holder,
+            token: revision,
+            lease,
+            renewed: revision,
+            request_revisions,
+        });
+        debug_assert!(self.is_within_permits(), "L1: more leases than permits");
+    }
+
+    /// Adds a request to the queue, unless the queue is full.
+    fn enqueue(
+        &mut self,
+        revision: u64,
+        lock: &LockKey,
+        holder: LeaseHolder,
+        lease: Duration,
+    ) -> CoordinationResult {
+        let queued_requests: usize =
+            self.queue.iter().map(|waiter| waiter.request_revisions.len()).sum();
+        if queued_requests >= Self::QUEUE_CAPACITY {
             return Err(CoordinationError::QueueFull {
                 lock: lock.clone(),
                 capacity: Self::QUEUE_CAPACITY,
             });
         }
+
         // A holder that is queued already keeps its position, and the request joins that entry.
         let position = self.queue.iter().position(|waiter| waiter.holder == holder);
         let ahead = position.unwrap_or(self.queue.len());
-        match self.queue.get_mut(ahead) {
-            Some(waiter) => waiter.request_revisions.push(index),
-            None => self.queue.push_back(Waiter { holder, lease, request_revisions: vec![index] }),
+        if let Some(waiter) = self.queue.get_mut(ahead) {
+            waiter.request_revisions.push(revision);
+        } else {
+            self.queue.push_back(Waiter { holder, lease, request_revisions: vec![revision] });
         }
+
         Ok(CoordinationResponse::Queued {
             ahead: u32::try_from(ahead).unwrap_or(u32::MAX),
-            request_revision: index,
+            request_revision: revision,
         })
     }
 
@@ -132,29 +168,25 @@ impl LockState {
     }
 
     /// Ends a lease and grants the permit to the first waiter.
-    pub(super) fn end_lease(&mut self, index: u64, token: u64) {
+    pub(super) fn end_lease(&mut self, revision: u64, token: u64) {
         self.leases.retain(|lease| lease.token != token);
+
         if self.has_free_permit()
-            && let Some(Waiter { holder, lease, request_revisions }) = self.queue.pop_front()
+            && let Some(waiter) = self.queue.pop_front()
         {
-            self.leases.push(Lease {
-                holder,
-                token: index,
-                lease,
-                renewed: index,
-                request_revisions,
-            });
+            self.grant(revision, waiter);
         }
-        debug_assert!(self.is_within_permits(), "L1: more leases than permits");
     }
 
     /// Removes the queued requests for which `should_remove`, called with the holder and the
     /// revision of the request, returns `true`.
     pub(super) fn remove_queued(&mut self, should_remove: impl Fn(&LeaseHolder, u64) -> bool) {
-        self.queue.retain_mut(|Waiter { holder, request_revisions, .. }| {
+        for Waiter { holder, request_revisions, .. } in &mut self.queue {
             request_revisions.retain(|revision| !should_remove(holder, *revision));
-            !request_revisions.is_empty()
-        });
+        }
+
+        // A waiter keeps its place as long as one of its requests remains.
+        self.queue.retain(|waiter| !waiter.request_revisions.is_empty());
     }
 
     fn has_free_permit(&self) -> bool {

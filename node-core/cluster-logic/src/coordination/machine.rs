@@ -1,4 +1,8 @@
 //! State machine of the coordination primitives.
+//!
+//! The cluster state passes each committed command to [`Coordination::apply`], which hands it to
+//! the table of leases, barriers, counters or variables. All other methods only read. A *revision*
+//! is the number of a log entry, and a *question* is a value that can be written only once.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -10,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::coordination::{
     ActiveLease, Barrier, CoordinationCommand, CoordinationError, CoordinationResponse,
-    CoordinationResult, Counter, LockState, Variable, VariableWrite, barrier::Barriers,
+    CoordinationResult, Counter, LockState, Variable, VariableWrite, Waiter, barrier::Barriers,
     lease_table::LeaseTable, variables::Variables,
 };
 
@@ -30,46 +34,50 @@ impl Coordination {
     /// snapshot contains them in full.
     pub const MAX_BYTES: usize = 64 * 1024 * 1024;
 
-    /// Applies a command at the revision `index`, which is greater than that of every earlier
-    /// command. `actor` is the proposing node, and `agent` the agent that sent the command, if any.
+    /// Applies a command at `revision`, which is greater than that of every earlier command.
+    /// `actor` is the proposing node, and `agent` is the agent that sent the command, if any.
     ///
     /// # Errors
     ///
     /// See [`CoordinationError`].
     pub fn apply(
         &mut self,
-        index: u64,
+        revision: u64,
         actor: NodeId,
         agent: Option<&Name>,
         command: CoordinationCommand,
     ) -> CoordinationResult {
-        let new_write = |value| VariableWrite { value, version: index, by: actor };
+        let new_write = |value| VariableWrite { value, version: revision, by: actor };
+
         match command {
             CoordinationCommand::Acquire { lock, holder, permits, lease, wait } => {
-                self.leases.acquire(index, lock, holder, lease, permits, wait)
+                self.leases.acquire(revision, lock, holder, lease, permits, wait)
             }
             CoordinationCommand::Renew { lock, token } => {
                 self.leases.check_holder(actor, agent, &lock, token)?;
-                self.leases.renew(index, &lock, token)
+                self.leases.renew(revision, &lock, token)
             }
             CoordinationCommand::Release { lock, token } => {
                 self.leases.check_holder(actor, agent, &lock, token)?;
-                self.leases.release(index, &lock, token)
+                self.leases.release(revision, &lock, token)
             }
-            CoordinationCommand::Revoke { lock, token } => self.leases.release(index, &lock, token),
+            CoordinationCommand::Revoke { lock, token } => {
+                self.leases.release(revision, &lock, token)
+            }
             CoordinationCommand::Withdraw { lock, holder, request_revision, gone } => {
-                Ok(self.leases.withdraw_request(index, &lock, &holder, request_revision, gone))
+                Ok(self.leases.withdraw_request(revision, &lock, &holder, request_revision, gone))
             }
             CoordinationCommand::Expire { lock, token, renewed } => {
-                self.leases.expire(index, &lock, token, renewed)
+                self.leases.expire(revision, &lock, token, renewed)
             }
             CoordinationCommand::Depart { node, before } => {
                 self.leases.remove_node(node, before);
                 self.barriers.remove_node(node, before);
                 Ok(CoordinationResponse::Free)
             }
+
             CoordinationCommand::Arrive { barrier, party, parties } => {
-                self.barriers.arrive(index, barrier, party, parties)
+                self.barriers.arrive(revision, barrier, party, parties)
             }
             CoordinationCommand::Leave { barrier, generation, party, cause } => {
                 self.barriers.leave(&barrier, generation, party, cause);
@@ -78,11 +86,13 @@ impl Coordination {
             CoordinationCommand::Break { barrier, generation, by } => {
                 self.barriers.interrupt(&barrier, generation, by)
             }
-            CoordinationCommand::Add { counter, by } => self.add(index, counter, by),
+
+            CoordinationCommand::Add { counter, by } => self.add(revision, counter, by),
             CoordinationCommand::Discard { counter } => {
                 self.counters.remove(&counter);
                 Ok(CoordinationResponse::Erased)
             }
+
             CoordinationCommand::Register { variable, value, terms } => {
                 self.variables.register(variable, new_write(value), terms)
             }
@@ -96,12 +106,15 @@ impl Coordination {
                 self.variables.decide(question, new_write(value))
             }
             CoordinationCommand::Reopen { question } => Ok(self.variables.reopen(&question)),
+
             CoordinationCommand::Fenced { lock, token, command } => {
+                // This fails unless the lease is still active.
                 self.leases.lease(&lock, token)?;
                 if matches!(*command, CoordinationCommand::Fenced { .. }) {
                     return Err(CoordinationError::NestedFence);
                 }
-                self.apply(index, actor, agent, *command)
+
+                self.apply(revision, actor, agent, *command)
             }
         }
     }
@@ -135,13 +148,18 @@ impl Coordination {
 
     /// Returns all waiters, in queues and at barriers, with the revision of their request.
     pub fn waiting(&self) -> impl Iterator<Item = (&LeaseHolder, u64)> {
-        let waiters = self.leases.iter().flat_map(|(_, lock_state)| &lock_state.queue);
-        let arrivals = self.barriers.iter().flat_map(|(_, barrier)| &barrier.arrived);
-        waiters
-            .flat_map(|waiter| {
-                waiter.request_revisions.iter().map(|revision| (&waiter.holder, *revision))
-            })
-            .chain(arrivals.map(|(party, since)| (party, *since)))
+        let in_queues = self
+            .leases
+            .iter()
+            .flat_map(|(_, lock_state)| &lock_state.queue)
+            .flat_map(Waiter::requests);
+        let at_barriers = self
+            .barriers
+            .iter()
+            .flat_map(|(_, barrier)| &barrier.arrived)
+            .map(|(party, revision)| (party, *revision));
+
+        in_queues.chain(at_barriers)
     }
 
     /// Returns all counters.
@@ -182,14 +200,17 @@ impl Coordination {
         self.variables.decisions().get(question)
     }
 
-    fn add(&mut self, index: u64, counter: Name, by: i64) -> CoordinationResult {
+    /// Adds `by` to a counter, and creates the counter if necessary.
+    fn add(&mut self, revision: u64, counter: Name, by: i64) -> CoordinationResult {
         let Some(value) = self.counter(&counter).value.checked_add(by) else {
             return Err(CoordinationError::Overflow { counter });
         };
+
         if !self.counters.contains_key(&counter) {
             check_capacity(self.counters.len())?;
         }
-        self.counters.insert(counter, Counter { value, version: index });
+
+        self.counters.insert(counter, Counter { value, version: revision });
         Ok(CoordinationResponse::Counted { value })
     }
 }

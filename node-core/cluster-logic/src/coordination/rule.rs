@@ -1,4 +1,7 @@
 //! Value rules and write permissions of variables.
+//!
+//! Together they are the *terms* of a variable. The terms are set when the variable is registered,
+//! and every write is checked against them.
 
 use std::collections::BTreeSet;
 
@@ -63,8 +66,9 @@ impl ValueRule {
             Self::Text | Self::Boolean | Self::Json => true,
             Self::Integer { min, max } => min <= max,
             Self::OneOf { values } => {
+                let total_bytes: usize = values.iter().map(String::len).sum();
                 (1..=Self::MAX_VALUES).contains(&values.len())
-                    && values.iter().map(String::len).sum::<usize>() <= Self::MAX_VALUES_BYTES
+                    && total_bytes <= Self::MAX_VALUES_BYTES
             }
         }
     }

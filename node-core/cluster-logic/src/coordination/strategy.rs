@@ -1,4 +1,7 @@
 //! Conflict resolution for concurrent writes.
+//!
+//! A variable of scope `global` can be written without a majority, so two nodes may write it
+//! without knowing of each other. Its [`MergeStrategy`] decides which value all nodes then show.
 
 use std::{collections::BTreeMap, fmt};
 
@@ -45,14 +48,12 @@ impl MergeStrategy {
         if let [value] = values {
             return Some((*value).to_owned());
         }
+
+        let candidates = values.iter().copied();
         match self {
             Self::LastWriteWins => values.last().copied().map(str::to_owned),
-            Self::Max => {
-                values.iter().max_by_key(|text| sort_key(text)).copied().map(str::to_owned)
-            }
-            Self::Min => {
-                values.iter().min_by_key(|text| sort_key(text)).copied().map(str::to_owned)
-            }
+            Self::Max => candidates.max_by_key(|&value| sort_key(value)).map(str::to_owned),
+            Self::Min => candidates.min_by_key(|&value| sort_key(value)).map(str::to_owned),
             Self::Union => Some(union(values)),
             Self::KeepAll | Self::Consensus => None,
         }
@@ -72,11 +73,22 @@ impl fmt::Display for MergeStrategy {
     }
 }
 
-/// Returns the sort key of a value: integers come first, by size, then other text, by bytes. The
-/// text breaks ties between equal integers such as `1` and `01`.
-fn sort_key<'a>(value: &&'a str) -> (bool, Option<i128>, &'a str) {
-    let number = value.parse().ok();
-    (number.is_none(), number, value)
+/// Order of values for `Max` and `Min`: integers come first, by size, then other text, by bytes.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum ValueOrder<'a> {
+    /// The text breaks ties between equal integers such as `1` and `01`.
+    Integer {
+        number: i128,
+        text: &'a str,
+    },
+    Text(&'a str),
+}
+
+fn sort_key(text: &str) -> ValueOrder<'_> {
+    match text.parse() {
+        Ok(number) => ValueOrder::Integer { number, text },
+        Err(_) => ValueOrder::Text(text),
+    }
 }
 
 /// Parses `value` as a JSON array.
@@ -87,8 +99,14 @@ fn parse_array(value: &str) -> Option<Vec<serde_json::Value>> {
 /// Returns the distinct elements of all arrays. A value that is not an array counts as one element;
 /// such a value may date from before the variable had this strategy.
 fn union(values: &[&str]) -> String {
-    let elements_of = |value: &&str| parse_array(value).unwrap_or_else(|| vec![(*value).into()]);
-    let by_text: BTreeMap<String, serde_json::Value> =
-        values.iter().flat_map(elements_of).map(|element| (element.to_string(), element)).collect();
+    // The map removes duplicates, and gives the elements the same order on every node.
+    let mut by_text = BTreeMap::new();
+    for &value in values {
+        let elements = parse_array(value).unwrap_or_else(|| vec![value.into()]);
+        for element in elements {
+            by_text.insert(element.to_string(), element);
+        }
+    }
+
     serde_json::Value::Array(by_text.into_values().collect()).to_string()
 }

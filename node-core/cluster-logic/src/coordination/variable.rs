@@ -1,4 +1,7 @@
 //! Versioned variables with rules and history.
+//!
+//! The version of a write is the *revision*, or number, of its log entry. A variable keeps its last
+//! few writes, so that a reader can catch up from the version that it knows.
 
 use std::collections::VecDeque;
 
@@ -10,6 +13,7 @@ use crate::coordination::VariableTerms;
 /// State of one variable.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Variable {
+    /// Latest write, which holds the current value.
     pub last: VariableWrite,
     /// Previous values, newest last; at most [`Self::HISTORY`].
     pub before: VecDeque<VariableWrite>,
@@ -42,13 +46,16 @@ impl Variable {
         Self { last, before: VecDeque::new(), terms, created_revision, compacted_version: 0 }
     }
 
+    /// Makes `write` the current value, and moves the former value into the history.
     pub(super) fn write(&mut self, write: VariableWrite) {
         if self.before.len() == Self::HISTORY
             && let Some(oldest) = self.before.pop_front()
         {
             self.compacted_version = oldest.version;
         }
-        self.before.push_back(std::mem::replace(&mut self.last, write));
+
+        let previous = std::mem::replace(&mut self.last, write);
+        self.before.push_back(previous);
     }
 
     /// Returns the writes after `version`, oldest first, and `true` if the list is complete: no
@@ -56,18 +63,24 @@ impl Variable {
     /// meanwhile.
     #[must_use]
     pub fn writes_since(&self, version: u64) -> (Vec<&VariableWrite>, bool) {
-        let writes = self.before.iter().chain([&self.last]);
-        let newer_writes = writes.filter(|write| write.version > version).collect();
+        let newer_writes = self.all_writes().filter(|write| write.version > version).collect();
+
+        let missed_writes = version < self.compacted_version;
         // Version 0 means that the caller has seen no write, so it cannot have missed a removal.
-        (
-            newer_writes,
-            version >= self.compacted_version && (version == 0 || version >= self.created_revision),
-        )
+        let missed_removal = version != 0 && version < self.created_revision;
+        let is_complete = !missed_writes && !missed_removal;
+
+        (newer_writes, is_complete)
     }
 
     /// Returns the size of the current and previous values in bytes.
     #[must_use]
     pub fn bytes(&self) -> usize {
-        self.before.iter().chain([&self.last]).map(|write| write.value.len()).sum()
+        self.all_writes().map(|write| write.value.len()).sum()
+    }
+
+    /// Returns the history and the current value, oldest first.
+    fn all_writes(&self) -> impl Iterator<Item = &VariableWrite> {
+        self.before.iter().chain([&self.last])
     }
 }

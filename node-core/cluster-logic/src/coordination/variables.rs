@@ -1,4 +1,8 @@
 //! Variables and settled questions, under a common size limit.
+//!
+//! A variable can be overwritten, optionally only if it still has an expected version. A *question*
+//! is settled by the first value proposed for it, its *decision*. Each operation makes all its
+//! checks before it changes anything, because a rejected command must have no effect.
 
 use std::collections::BTreeMap;
 
@@ -28,6 +32,7 @@ impl Variables {
         &self.decisions
     }
 
+    /// Creates a variable with `terms`; fails if the variable exists already.
     pub(super) fn register(
         &mut self,
         name: Name,
@@ -37,10 +42,12 @@ impl Variables {
         if !terms.are_valid() {
             return Err(CoordinationError::InvalidTerms);
         }
+
         self.check_version(&name, Some(0))?;
         self.create(name, write, terms)
     }
 
+    /// Writes a variable. A missing variable is created, and then accepts any value from any node.
     pub(super) fn write(
         &mut self,
         name: Name,
@@ -51,17 +58,22 @@ impl Variables {
         let Some(variable) = self.variables.get(&name) else {
             return self.create(name, write, VariableTerms::default());
         };
+
         check_write(&name, &variable.terms, &write)?;
         self.check_space(&write)?;
+
         let version = write.version;
         if let Some(variable) = self.variables.get_mut(&name) {
+            // The write may push an old value out of the history, so the size is measured again.
             let old_bytes = variable.bytes();
             variable.write(write);
             self.bytes = self.bytes - old_bytes + variable.bytes();
         }
+
         Ok(CoordinationResponse::Wrote { version })
     }
 
+    /// Removes a variable on behalf of the node `by`. A missing variable is not an error in itself.
     pub(super) fn erase(
         &mut self,
         name: &Name,
@@ -69,21 +81,27 @@ impl Variables {
         expected: Option<u64>,
     ) -> CoordinationResult {
         self.check_version(name, expected)?;
-        if self.variables.get(name).is_some_and(|variable| !variable.terms.admits(by)) {
+        if let Some(variable) = self.variables.get(name)
+            && !variable.terms.admits(by)
+        {
             return Err(CoordinationError::NotWriter { variable: name.clone() });
         }
+
         if let Some(variable) = self.variables.remove(name) {
             self.bytes -= variable.bytes();
         }
         Ok(CoordinationResponse::Erased)
     }
 
+    /// Settles a question with `proposal`, unless the question is settled already (L4).
     pub(super) fn decide(&mut self, question: Name, proposal: VariableWrite) -> CoordinationResult {
         if let Some(decision) = self.decisions.get(&question) {
             return Ok(CoordinationResponse::Decided { version: decision.version, first: false });
         }
+
         check_capacity(self.decisions.len())?;
         self.check_space(&proposal)?;
+
         let version = proposal.version;
         self.bytes += proposal.value.len();
         self.decisions.insert(question, proposal);
@@ -106,12 +124,14 @@ impl Variables {
         check_write(&name, &terms, &write)?;
         check_capacity(self.variables.len())?;
         self.check_space(&write)?;
+
         let version = write.version;
         self.bytes += write.value.len();
         self.variables.insert(name, Variable::new(write, terms));
         Ok(CoordinationResponse::Wrote { version })
     }
 
+    /// Checks that a variable has the `expected` version, if any. A missing variable has version 0.
     fn check_version(
         &self,
         variable: &Name,
@@ -125,20 +145,20 @@ impl Variables {
         }
     }
 
+    /// Checks a value against the limit for one value, and against the limit for all values.
     fn check_space(&self, write: &VariableWrite) -> Result<(), CoordinationError> {
         let bytes = write.value.len();
-        let capacity = Variable::MAX_LEN;
-        if bytes > capacity {
-            return Err(CoordinationError::TooLarge { bytes, capacity });
+        if bytes > Variable::MAX_LEN {
+            return Err(CoordinationError::TooLarge { bytes, capacity: Variable::MAX_LEN });
         }
-        let capacity = Coordination::MAX_BYTES;
-        if self.bytes + bytes > capacity {
-            return Err(CoordinationError::OutOfSpace { capacity });
+        if self.bytes + bytes > Coordination::MAX_BYTES {
+            return Err(CoordinationError::OutOfSpace { capacity: Coordination::MAX_BYTES });
         }
         Ok(())
     }
 }
 
+/// Checks that the terms of a variable allow both the writer and the value.
 fn check_write(
     variable: &Name,
     terms: &VariableTerms,

@@ -1,4 +1,8 @@
 //! API views of the coordination primitives.
+//!
+//! These types are what the panel and the command line receive. They are separate from the
+//! replicated state, because one view also serves counters and variables of the scopes `local` and
+//! `global`. The `new` functions here build the views of scope `cluster`.
 
 use covey_types::{
     DurationExt as _,
@@ -141,6 +145,7 @@ impl LockView {
             token: lease.token,
             lease_ms: lease.lease.saturating_millis(),
         });
+
         Self {
             lock: lock.clone(),
             permits: lock_state.permits,
@@ -168,9 +173,12 @@ impl CounterView {
     /// Creates the view of a counter.
     #[must_use]
     pub fn new(name: &Name, counter: Counter) -> Self {
-        let scope = ReplicationScope::Cluster;
-        let value = counter.value.to_string();
-        Self { name: name.clone(), scope, value, version: counter.version }
+        Self {
+            name: name.clone(),
+            scope: ReplicationScope::Cluster,
+            value: counter.value.to_string(),
+            version: counter.version,
+        }
     }
 }
 
@@ -180,6 +188,7 @@ impl VariableRow {
     pub fn new(name: &Name, variable: &Variable) -> Self {
         let VariableWrite { value, version, by } = &variable.last;
         let bytes = u32::try_from(value.len()).unwrap_or(u32::MAX);
+
         Self {
             name: name.clone(),
             scope: ReplicationScope::Cluster,
@@ -231,8 +240,11 @@ impl VariableRow {
     /// Creates the list row of a variable from its view.
     #[must_use]
     pub fn from_view(view: &VariableView) -> Self {
-        let conflict_bytes = view.conflict.iter().map(|write| write.value.len()).sum();
-        let bytes = view.value.as_ref().map_or(conflict_bytes, String::len);
+        let bytes: usize = match &view.value {
+            Some(value) => value.len(),
+            None => view.conflict.iter().map(|write| write.value.len()).sum(),
+        };
+
         Self {
             name: view.name.clone(),
             scope: view.scope,

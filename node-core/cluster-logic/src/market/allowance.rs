@@ -3,7 +3,8 @@
 //! The user of every node gets a default allowance, which begins with the first bid or reservation.
 //! A cluster that uses neither thus has an empty ledger.
 //!
-//! Intervals are by the Raft clock, so no wrong wall clock issues credits.
+//! Intervals are measured by the Raft clock, so that a wrong wall clock cannot issue credits. The
+//! state machine has no timers: one member, the *steward*, proposes each payment when it is due.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -71,25 +72,31 @@ impl Allowances {
 
     /// Returns the Raft clock of the next payment to each account, in nanoseconds.
     pub fn schedule(&self) -> impl Iterator<Item = (u64, &Account)> {
-        let running = self.0.iter().filter(|(_, allowance)| !allowance.amount.is_zero());
-        running.map(|(account, allowance)| (allowance.next, account))
+        self.0
+            .iter()
+            .filter(|(_, allowance)| !allowance.amount.is_zero())
+            .map(|(account, allowance)| (allowance.next, account))
     }
 
-    /// Returns all allowances for display at `clock`, with those that `users` have yet to begin.
+    /// Returns all allowances for display at `clock`. Any of `users` who has not begun an allowance
+    /// yet is listed with the default.
     #[must_use]
     pub fn views(&self, clock: u64, users: &[Account]) -> Vec<AllowanceView> {
-        let default = Allowance::default_at(clock);
-        let pending = users.iter().filter(|user| !self.contains(user)).map(|user| (user, &default));
-        let view = |(account, allowance): (&Account, &Allowance)| AllowanceView {
-            account: account.clone(),
-            amount: allowance.amount,
-            interval_ms: allowance.interval.saturating_millis(),
-            next_in_ms: self
-                .contains(account)
-                .then(|| allowance.next.saturating_sub(clock) / 1_000_000),
-            limit: allowance.limit(),
-        };
-        self.0.iter().chain(pending).map(view).filter(|view| !view.amount.is_zero()).collect()
+        let mut views = Vec::new();
+        for (account, allowance) in &self.0 {
+            if !allowance.amount.is_zero() {
+                let next_in_ms = allowance.next.saturating_sub(clock) / 1_000_000;
+                views.push(allowance.view(account, Some(next_in_ms)));
+            }
+        }
+
+        for user in users {
+            if !self.contains(user) {
+                views.push(Allowance::default_at(clock).view(user, None));
+            }
+        }
+
+        views
     }
 
     /// Returns `true` if an account has an allowance, or is a user whose allowance was ended.
@@ -113,42 +120,56 @@ impl Allowances {
         match command {
             AllowanceCommand::Begin => {
                 let to = Account::Owner(origin.by);
-                if !self.contains(&to) {
-                    let allowance = Allowance::default_at(origin.clock);
-                    self.check(&to, allowance.interval)?;
-                    allowance.pay(ledger, origin, &to, events)?;
-                    self.0.insert(to, allowance);
+                if self.contains(&to) {
+                    return Ok(());
                 }
+
+                let allowance = Allowance::default_at(origin.clock);
+                self.check(&to, allowance.interval)?;
+                allowance.pay(ledger, origin, &to, events)?;
+                self.0.insert(to, allowance);
             }
+
+            // Agents have no default allowance, so an ended one need not be remembered.
             AllowanceCommand::Set { to: to @ Account::Agent(_), amount, .. }
                 if amount.is_zero() =>
             {
                 self.remove(&to);
             }
+
             AllowanceCommand::Set { to, amount, interval } => {
                 self.check(&to, interval)?;
                 let next = origin.clock.saturating_add(interval.saturating_nanos());
                 let mut allowance = Allowance { amount, interval, next };
-                match self.0.get(&to).filter(|previous| !previous.amount.is_zero()) {
-                    Some(previous) => allowance.next = next.min(previous.next),
-                    None => allowance.pay(ledger, origin, &to, events)?,
+
+                if let Some(previous) = self.0.get(&to)
+                    && !previous.amount.is_zero()
+                {
+                    // A change brings no extra payment, and does not postpone the next one.
+                    allowance.next = next.min(previous.next);
+                } else {
+                    allowance.pay(ledger, origin, &to, events)?;
                 }
                 self.0.insert(to, allowance);
             }
+
             AllowanceCommand::Pay { to } => {
-                let due = self.0.get_mut(&to).filter(|allowance| allowance.next <= origin.clock);
-                if let Some(allowance) = due {
-                    // A full ledger costs this payment. The steward would repeat a rejected
-                    // command without end.
-                    let _outcome = allowance.pay(ledger, origin, &to, events);
+                if let Some(allowance) = self.0.get_mut(&to)
+                    && allowance.next <= origin.clock
+                {
+                    // If the ledger is full, this payment is skipped. Returning the error would
+                    // make the steward repeat the command without end.
+                    let _ = allowance.pay(ledger, origin, &to, events);
                     allowance.next =
                         origin.clock.saturating_add(allowance.interval.saturating_nanos());
                 }
             }
         }
+
         Ok(())
     }
 
+    /// Checks that the account `to` can be given an allowance with this interval.
     fn check(&self, to: &Account, interval: Duration) -> Result<(), LedgerError> {
         if !matches!(to, Account::Owner(_) | Account::Agent(_)) {
             return Err(LedgerError::NotPayable { account: to.clone() });
@@ -171,13 +192,23 @@ impl Allowance {
         Self { amount, interval, next: clock.saturating_add(interval.saturating_nanos()) }
     }
 
+    fn view(&self, account: &Account, next_in_ms: Option<u64>) -> AllowanceView {
+        AllowanceView {
+            account: account.clone(),
+            amount: self.amount,
+            interval_ms: self.interval.saturating_millis(),
+            next_in_ms,
+            limit: self.limit(),
+        }
+    }
+
+    /// Returns the credits of an account beyond which this allowance adds none.
     fn limit(&self) -> Credits {
         Credits::new(self.amount.get().saturating_mul(Allowances::MAX_SAVED))
             .unwrap_or(Credits::MAX)
     }
 
-    /// Issues one payment, as far as the account stays within the limit. Holds count, because they
-    /// may return.
+    /// Issues one payment, or as much of it as keeps the account within the limit.
     fn pay(
         &self,
         ledger: &mut Ledger,
@@ -186,10 +217,15 @@ impl Allowance {
         events: &mut Vec<EventKind>,
     ) -> Result<(), LedgerError> {
         let balance = Credits::new(ledger.balance(to).unsigned_abs()).unwrap_or(Credits::MAX);
-        let holds = ledger.holds().filter(|(_, hold)| hold.from == *to);
-        let room = holds.fold(self.limit().saturating_sub(balance), |room, (_, hold)| {
-            room.saturating_sub(hold.amount)
-        });
+        let mut room = self.limit().saturating_sub(balance);
+
+        // Credits on hold count too, because they may return to the account.
+        for (_, hold) in ledger.holds() {
+            if hold.from == *to {
+                room = room.saturating_sub(hold.amount);
+            }
+        }
+
         let amount = self.amount.min(room);
         if !amount.is_zero() {
             ledger.apply(origin, LedgerCommand::Issue { to: to.clone(), amount }, events)?;

@@ -1,4 +1,8 @@
-//! Commands of the economics, their responses and errors.
+//! Commands of the market, their responses and errors.
+//!
+//! A node proposes a command to the Raft log, and every node applies it. A command never names the
+//! paying account directly. It names a [`Party`], which is the owner of the proposing node or one
+//! of its agents, so that a node can spend only its own credits ($5).
 
 use covey_types::{
     account::Account,
@@ -15,7 +19,7 @@ use crate::market::{
     reservation::{ReservationCommand, ReservationError},
 };
 
-/// Command for the ledger or an auction.
+/// Command for the ledger, an auction, a reservation or an allowance.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum EconomicsCommand {
     /// Ledger command.
@@ -57,6 +61,7 @@ impl EconomicsCommand {
     pub(crate) fn parties_mut(&mut self) -> Vec<&mut Party> {
         use auction::AuctionCommand as Auction;
         use ledger::LedgerCommand as Ledger;
+
         match self {
             Self::Ledger(
                 Ledger::Transfer { from: party, .. }

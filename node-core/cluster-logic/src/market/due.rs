@@ -1,4 +1,8 @@
 //! Proposals that are due at a deadline.
+//!
+//! The market has no timers, so a deadline takes effect only through an entry in the log. This file
+//! lists the commands that are due, each with a key. The key selects the *steward*: the one live
+//! member that proposes the command.
 
 use crate::market::{Economics, EconomicsCommand, allowance::AllowanceCommand, auction, ledger};
 
@@ -16,29 +20,33 @@ impl Economics {
     /// `clock`, and that pay the due allowances.
     #[must_use]
     pub fn due(&self, clock: u64) -> DueProposals {
+        let mut proposals: Vec<(String, EconomicsCommand)> = Vec::new();
+
         let (auctions, next_auction) = expired_numbers(self.auctions().schedule(), clock);
+        for number in auctions {
+            let Some(auction) = self.auctions().get(number) else { continue };
+            let command =
+                auction::AuctionCommand::Proceed { auction: number, phase: auction.phase };
+            proposals.push((format!("auction/{number}"), command.into()));
+        }
+
         let (holds, next_hold) = expired_numbers(self.ledger().schedule(), clock);
-        let proceed = |number: u64| {
-            let phase = self.auctions().get(number)?.phase;
-            let command = auction::AuctionCommand::Proceed { auction: number, phase };
-            Some((format!("auction/{number}"), command.into()))
-        };
-        let expire = |number: u64| {
+        for number in holds {
             let command = ledger::LedgerCommand::Expire { hold: number };
-            (format!("hold/{number}"), command.into())
-        };
-        let commands =
-            auctions.into_iter().filter_map(proceed).chain(holds.into_iter().map(expire));
-        let mut proposals: Vec<(String, EconomicsCommand)> = commands.collect();
-        let mut next = next_auction.into_iter().chain(next_hold).min();
-        for (at, account) in self.allowances().schedule() {
-            if at > clock {
-                next = Some(next.map_or(at, |next| next.min(at)));
-            } else {
+            proposals.push((format!("hold/{number}"), command.into()));
+        }
+
+        let mut next_allowance: Option<u64> = None;
+        for (due, account) in self.allowances().schedule() {
+            if due <= clock {
                 let command = AllowanceCommand::Pay { to: account.clone() };
                 proposals.push((format!("allowance/{account}"), command.into()));
+            } else if next_allowance.is_none_or(|earliest| due < earliest) {
+                next_allowance = Some(due);
             }
         }
+
+        let next = [next_auction, next_hold, next_allowance].into_iter().flatten().min();
         DueProposals { proposals, next }
     }
 }
@@ -58,5 +66,6 @@ pub(super) fn expired_numbers(
         }
         numbers.push(number);
     }
+
     (numbers, None)
 }

@@ -1,8 +1,8 @@
 //! Double-entry ledger in whole credits: every posting debits one account, credits another, and
 //! names the proposal that caused it.
 //!
-//! The newest [`Ledger::MAX_POSTINGS`] postings are kept. The sum of older ones is carried forward in
-//! each account, so statements still explain the balance, and audits can recompute it.
+//! The newest [`Ledger::MAX_POSTINGS`] postings are kept. The sum of older postings is carried
+//! forward in each account, so statements still explain the balance, and audits can recompute it.
 
 mod audit;
 mod balance;

@@ -1,4 +1,8 @@
 //! The replicated state machine.
+//!
+//! [`Economics`] is the market's part of the cluster state. It passes each committed command to the
+//! ledger, the auctions, the reservations or the allowances, and keeps these consistent where one
+//! command concerns several of them.
 
 use covey_types::{account::Account, event::EventKind};
 use serde::{Deserialize, Serialize};
@@ -35,16 +39,21 @@ impl Economics {
     ) -> EconomicsResult {
         match command {
             EconomicsCommand::Ledger(command) => {
-                Ok(EconomicsResponse::Ledger(self.ledger.apply(origin, command, events)?))
+                let response = self.ledger.apply(origin, command, events)?;
+                Ok(EconomicsResponse::Ledger(response))
             }
             EconomicsCommand::Auction(command) => {
                 let number = command.auction();
                 let response = self.auctions.apply(&mut self.ledger, origin, command, events)?;
+
+                // If the lot is reserved time, the same entry places the holder's answer to a bid,
+                // or hands the time to the winner.
                 if let Some(number) = number {
                     let Self { auctions, ledger, reservations, .. } = self;
                     let mut transaction = Transaction { auctions, ledger, origin, events };
                     reservations.follow_auction(&mut transaction, number);
                 }
+
                 Ok(EconomicsResponse::Auction(response))
             }
             EconomicsCommand::Reservation(command) => {
@@ -61,6 +70,7 @@ impl Economics {
                 self.ledger.close(origin, &account, &heir)?;
                 self.auctions.change_seller(&account, &heir);
                 self.allowances.remove(&account);
+
                 Ok(EconomicsResponse::Ledger(ledger::LedgerResponse::Posted {
                     posting: self.ledger.last_posting(),
                 }))

@@ -7,8 +7,9 @@
 //! time that was served then goes to the account `fees`, and the rest returns to the holder.
 //!
 //! Spans are wall-clock times, because people plan by the calendar, and the Raft clock stands still
-//! in an outage. Time counts as served only between two reports of the steward, so an outage needs
-//! no witness to be refunded.
+//! in an outage. The *steward* of a reservation, the member that is selected to act for it, reports
+//! regularly whether the computer or model is available. Time counts as served only between two
+//! such reports, so an outage is refunded even if no node was up to observe it.
 
 mod booking;
 mod command;

@@ -1,4 +1,9 @@
 //! Commands that claim, change and release names, and their results.
+//!
+//! A node proposes these commands to the Raft log for names that must have a single holder in the
+//! cluster. Each granted name has a *fencing token*, which later commands must quote, so that a
+//! delayed command cannot affect a newer grant. The *cluster revision* is the number of applied log
+//! entries.
 
 use covey_types::{
     ids::{Name, NodeId},
@@ -134,6 +139,7 @@ impl NameLeaseCommand {
     /// command fits into one log entry.
     pub const MAX_BYTES: usize = 64 * 1024;
 
+    /// Returns the number of names in the command.
     pub(super) fn count(&self) -> usize {
         match self {
             Self::Claim { names, .. } => names.len(),

@@ -1,4 +1,11 @@
 //! State machine of held names.
+//!
+//! The table records which node holds each exclusive name. A node holds all its names under one
+//! lease, and loses them together when that lease ends. The table also remembers which names
+//! changed recently, so that a reader can catch up without comparing all of them.
+//!
+//! Two counters appear here: `index` is the *cluster revision*, the number of applied log entries,
+//! and the `revision` of a claim is the version of its metadata.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -73,11 +80,14 @@ impl NameLeases {
                 max: NameLeaseCommand::MAX_NAMES,
             });
         }
+
         match command {
             NameLeaseCommand::Claim { lease, names } => {
                 if !is_lease_active(coordination, actor, lease) {
                     return Err(NameLeaseError::Lapsed);
                 }
+
+                // A refused name does not keep the other names from being granted.
                 let mut refused = Vec::new();
                 for (position, claim) in (0..).zip(names) {
                     if let Err(reason) = self.claim(index, actor, lease, claim) {
@@ -96,12 +106,13 @@ impl NameLeases {
             }
             NameLeaseCommand::SetMetadata { name, token, expected, revision, metadata } => {
                 let name_lease = self.check_holder(actor, &name, token)?.clone();
+                let next_revision = revision.max(self.revision + 1);
                 let revision = self.update_metadata(
                     index,
                     &name_lease,
                     &name,
                     expected,
-                    revision.max(self.revision + 1),
+                    next_revision,
                     metadata,
                 )?;
                 Ok(NameLeaseResponse::MetadataSet { index: self.last_change(), revision })
@@ -111,12 +122,13 @@ impl NameLeases {
 
     /// Releases the names of `node` whose lease is no longer active.
     pub fn end_leases(&mut self, index: u64, node: NodeId, coordination: &Coordination) {
-        let is_expired = |(_, name_lease): &(&Name, &NameLease)| {
-            name_lease.node == node
-                && !is_lease_active(coordination, name_lease.node, name_lease.lease)
-        };
-        let expired_names: Vec<Name> =
-            self.names.iter().filter(is_expired).map(|(name, _)| name.clone()).collect();
+        let mut expired_names = Vec::new();
+        for (name, name_lease) in &self.names {
+            if name_lease.node == node && !is_lease_active(coordination, node, name_lease.lease) {
+                expired_names.push(name.clone());
+            }
+        }
+
         for name in expired_names {
             self.remove(index, &name);
         }
@@ -142,11 +154,20 @@ impl NameLeases {
     /// Returns the names changed after the cluster revision `revision`, possibly with repetitions;
     /// `None` if not all changes since then are kept.
     pub fn changed_after(&self, revision: u64) -> Option<impl Iterator<Item = &Name>> {
-        let is_newer = move |(index, _): &&(u64, Name)| *index > revision;
-        let names = self.recent.iter().rev().take_while(is_newer).map(|(_, name)| name);
-        (revision >= self.compacted_revision).then_some(names)
+        if revision < self.compacted_revision {
+            return None;
+        }
+
+        let names = self
+            .recent
+            .iter()
+            .rev()
+            .take_while(move |(index, _)| *index > revision)
+            .map(|(_, name)| name);
+        Some(names)
     }
 
+    /// Grants one name to `node`, under the node's active `lease`.
     fn claim(
         &mut self,
         index: u64,
@@ -154,13 +175,15 @@ impl NameLeases {
         lease: u64,
         request: NameClaim,
     ) -> Result<(), NameLeaseError> {
-        let NameClaim { name, holder, replaces_token: released_token, since, revision, metadata } =
-            request;
-        if let Some(token) = released_token
+        let NameClaim { name, holder, replaces_token, since, revision, metadata } = request;
+
+        // The node has given up its earlier grant, but the release may not be committed yet.
+        if let Some(token) = replaces_token
             && self.check_holder(node, &name, token).is_ok()
         {
             self.remove(index, &name);
         }
+
         let revision = revision.max(self.revision + 1);
         if let Some(name_lease) = self.names.get(&name) {
             if name_lease.node != node {
@@ -169,25 +192,31 @@ impl NameLeases {
             if name_lease.claim.holder != holder {
                 return Err(NameLeaseError::HeldFor { holder: name_lease.claim.holder.clone() });
             }
+
+            // The same holder claims the name again: it keeps its token, and gets the new metadata.
             let name_lease = self.check_holder(node, &name, name_lease.token)?.clone();
             self.update_metadata(index, &name_lease, &name, None, revision, metadata)?;
             return Ok(());
         }
+
         if self.names.len() >= Self::CAPACITY {
             return Err(NameLeaseError::Full { capacity: Self::CAPACITY });
         }
         self.reserve_bytes(0, &metadata)?;
+
         self.revision = revision;
         let claim =
             NameClaimRecord { epoch: Epoch(0), since, revision, metadata, holder, offer: None };
         let name_lease = NameLease { node, lease, token: index, claim: Arc::new(claim) };
+
         debug_assert!(!self.names.contains_key(&name), "X1: a name is granted twice");
         self.names.insert(name.clone(), name_lease);
         self.record_change(index, name);
         Ok(())
     }
 
-    /// Replaces the metadata of the lease `name_lease` and returns its revision.
+    /// Replaces the metadata of a held name, and returns the revision that it has afterwards.
+    /// Unchanged metadata keeps its revision.
     fn update_metadata(
         &mut self,
         index: u64,
@@ -204,8 +233,10 @@ impl NameLeases {
         if old_claim.metadata == metadata {
             return Ok(old_claim.revision);
         }
+
         self.reserve_bytes(size_of(&old_claim.metadata), &metadata)?;
         self.revision = revision;
+
         let claim =
             Arc::new(NameClaimRecord { revision, metadata, ..NameClaimRecord::clone(old_claim) });
         self.names.insert(name.clone(), NameLease { claim, ..*name_lease });
@@ -220,22 +251,20 @@ impl NameLeases {
         name: &Name,
         token: u64,
     ) -> Result<&NameLease, NameLeaseError> {
-        let name_lease = self
-            .names
-            .get(name)
-            .filter(|name_lease| name_lease.node == node && name_lease.token == token);
-        name_lease.ok_or_else(|| NameLeaseError::Fenced { name: name.clone(), token })
+        match self.names.get(name) {
+            Some(held) if held.node == node && held.token == token => Ok(held),
+            _ => Err(NameLeaseError::Fenced { name: name.clone(), token }),
+        }
     }
 
     fn remove(&mut self, index: u64, name: &Name) {
-        if let Some(name_lease) = self.names.remove(name) {
-            debug_assert!(
-                self.bytes >= size_of(&name_lease.claim.metadata),
-                "X4: metadata was not counted"
-            );
-            self.bytes = self.bytes.saturating_sub(size_of(&name_lease.claim.metadata));
-            self.record_change(index, name.clone());
-        }
+        let Some(name_lease) = self.names.remove(name) else { return };
+
+        let freed_bytes = size_of(&name_lease.claim.metadata);
+        debug_assert!(self.bytes >= freed_bytes, "X4: metadata was not counted");
+        self.bytes = self.bytes.saturating_sub(freed_bytes);
+
+        self.record_change(index, name.clone());
     }
 
     /// Accounts for `metadata` in place of `old_bytes` in the total size, unless that exceeds the
@@ -249,6 +278,7 @@ impl NameLeases {
         if bytes > Self::MAX_BYTES {
             return Err(NameLeaseError::OutOfSpace { capacity: Self::MAX_BYTES });
         }
+
         self.bytes = bytes;
         Ok(())
     }
@@ -256,6 +286,7 @@ impl NameLeases {
     fn record_change(&mut self, index: u64, name: Name) {
         debug_assert!(index >= self.last_change(), "changes are recorded out of order");
         self.recent.push_back((index, name));
+
         if self.recent.len() > Self::MAX_RECENT_CHANGES
             && let Some((oldest, _)) = self.recent.pop_front()
         {

@@ -21,8 +21,6 @@ impl NameLeaseView {
     #[must_use]
     pub fn new(name: &Name, name_lease: &NameLease) -> Self {
         let NameLease { node, token, claim, .. } = name_lease;
-        let name = name.clone();
-        let holder = claim.holder.clone();
-        Self { name, node: *node, holder, token: *token }
+        Self { name: name.clone(), node: *node, holder: claim.holder.clone(), token: *token }
     }
 }

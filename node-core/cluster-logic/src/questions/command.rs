@@ -1,4 +1,8 @@
 //! Commands of questions to people, and their responses.
+//!
+//! A question is asked once, and ends in one of three ways: a person answers it, its deadline
+//! passes, or the asker withdraws it. Each step is an entry in the Raft log, so all nodes agree on
+//! which came first.
 
 use covey_types::{
     certificate::Role,

@@ -1,8 +1,15 @@
 //! State machine of all questions to people.
+//!
+//! An agent or a program asks a question, and people see it on their computers. The first valid
+//! answer in the log ends the question (Q1). Ended questions are kept for a while, so that the
+//! asker can still fetch the answer after a restart.
 
 use std::collections::{BTreeMap, VecDeque};
 
-use covey_types::event::{EventKind, Excerpt};
+use covey_types::{
+    event::{EventKind, Excerpt},
+    ids::{Name, NodeId},
+};
 use serde::{Deserialize, Serialize};
 
 use super::{
@@ -30,7 +37,7 @@ impl Questions {
     /// Maximum number of ended questions, which are kept so that a restarted agent finds its
     /// answer. With the open questions they take at most 8 MB of a Raft snapshot.
     pub const MAX_ENDED: usize = 200;
-    /// Key that determines the steward.
+    /// Key that selects the steward: the member that proposes the expiry of overdue questions.
     pub const STEWARD_KEY: &str = "questions";
 
     /// Applies a command and appends its events to `events`.
@@ -51,24 +58,28 @@ impl Questions {
                 if !open_question.plan.is_for(context.by, role) {
                     return Err(QuestionError::NotAddressed { question });
                 }
+                // The deadline applies even if the expiry has not been proposed yet (Q2).
                 if context.clock >= open_question.deadline {
                     return Err(QuestionError::Late { question });
                 }
                 if !open_question.plan.accepts(&answer) {
                     return Err(QuestionError::WrongForm { question });
                 }
+
                 self.end(question, QuestionEnd::Answered { by: context.by, answer, device }, events)
             }
             QuestionCommand::Expire { question } => {
                 if context.clock < self.find_open(question)?.deadline {
                     return Err(QuestionError::Early { question });
                 }
+
                 self.end(question, QuestionEnd::Expired, events)
             }
             QuestionCommand::Withdraw { question } => {
                 if self.find_open(question)?.by != context.by {
                     return Err(QuestionError::NotAddressed { question });
                 }
+
                 self.end(question, QuestionEnd::Withdrawn, events)
             }
         }
@@ -77,8 +88,7 @@ impl Questions {
     /// Returns an open or ended question.
     #[must_use]
     pub fn get(&self, question: u64) -> Option<&PersonQuestion> {
-        let find_ended = || self.ended.iter().find(|entry| entry.id == question);
-        self.open.get(&question).or_else(find_ended)
+        self.open.get(&question).or_else(|| self.ended.iter().find(|entry| entry.id == question))
     }
 
     /// Returns the open questions by id.
@@ -106,31 +116,43 @@ impl Questions {
         if self.open.len() >= Self::CAPACITY {
             return Err(QuestionError::Full { capacity: Self::CAPACITY });
         }
-        let is_same_asker = |open_question: &&PersonQuestion| {
-            open_question.plan.agent == plan.agent
-                && (plan.agent.is_some() || open_question.by == context.by)
-        };
-        if self.iter_open().filter(is_same_asker).count() >= Self::MAX_OPEN_PER_ASKER {
+        if self.count_open_of_asker(plan.agent.as_ref(), context.by) >= Self::MAX_OPEN_PER_ASKER {
             return Err(QuestionError::Full { capacity: Self::MAX_OPEN_PER_ASKER });
         }
         plan.check()?;
+
         self.last += 1;
         let id = self.last;
-        let text = Excerpt::new(&plan.text);
-        let agent = plan.agent.clone();
-        events.push(EventKind::PersonAsked { question: id, text, agent });
+        events.push(EventKind::PersonAsked {
+            question: id,
+            text: Excerpt::new(&plan.text),
+            agent: plan.agent.clone(),
+        });
+
         let deadline = context.clock.saturating_add(plan.timeout_ms.saturating_mul(1_000_000));
-        let by = context.by;
-        let at = context.at;
-        self.open.insert(id, PersonQuestion { id, plan, by, at, deadline, end: None });
+        let question =
+            PersonQuestion { id, plan, by: context.by, at: context.at, deadline, end: None };
+        self.open.insert(id, question);
         debug_assert!(self.open.len() <= Self::CAPACITY, "Q4: too many open questions");
+
         Ok(QuestionResponse::Asked { question: id })
     }
 
+    /// Counts the open questions of one asker. An agent is the same asker on any node; all other
+    /// programs on `node` count as one asker.
+    fn count_open_of_asker(&self, agent: Option<&Name>, node: NodeId) -> usize {
+        self.iter_open()
+            .filter(|question| question.plan.agent.as_ref() == agent)
+            .filter(|question| agent.is_some() || question.by == node)
+            .count()
+    }
+
+    /// Returns an open question, or the error that explains why it is not open.
     fn find_open(&self, question: u64) -> Result<&PersonQuestion, QuestionError> {
         if let Some(open_question) = self.open.get(&question) {
             return Ok(open_question);
         }
+
         Err(match self.get(question).and_then(|entry| entry.end.as_ref()) {
             Some(QuestionEnd::Answered { by, .. }) => QuestionError::Answered { question, by: *by },
             Some(QuestionEnd::Expired | QuestionEnd::Withdrawn) => QuestionError::Late { question },
@@ -138,7 +160,7 @@ impl Questions {
         })
     }
 
-    /// Moves an open question to the ended ones, and forgets the oldest.
+    /// Ends an open question. At the limit of ended questions, the oldest is forgotten.
     fn end(
         &mut self,
         question: u64,
@@ -147,18 +169,22 @@ impl Questions {
     ) -> Result<QuestionResponse, QuestionError> {
         let entry = self.open.remove(&question).ok_or(QuestionError::Unknown { question })?;
         debug_assert!(entry.end.is_none(), "Q1: question {question} ends twice");
+
         let in_time = matches!(end, QuestionEnd::Answered { .. });
         let plan = QuestionPlan { details: None, link: None, ..entry.plan };
         let entry = PersonQuestion { plan, end: Some(end), ..entry };
+
         // Every node stores events for a month, and a form may ask for personal data, so the event
         // omits the answer to a form.
         let is_public = !matches!(entry.plan.form, AnswerForm::Fields { .. });
-        let answer = entry.answer().filter(|_| is_public).map(Excerpt::new);
+        let answer = if is_public { entry.answer().map(Excerpt::new) } else { None };
         events.push(EventKind::PersonAnswered { question, answer, in_time });
+
         self.ended.push_back(entry);
         if self.ended.len() > Self::MAX_ENDED {
             self.ended.pop_front();
         }
+
         Ok(QuestionResponse::Ended)
     }
 }

@@ -1,4 +1,7 @@
 //! Question to people, with its answer.
+//!
+//! A [`QuestionPlan`] is what the asker submits: the text, the form of the answer, who may answer,
+//! and for how long. Every node stores it, so each of its parts has a size limit (Q4).
 
 use std::collections::BTreeSet;
 
@@ -131,45 +134,53 @@ impl QuestionPlan {
         role >= self.role && self.node.is_none_or(|addressee| addressee == node)
     }
 
-    /// Checks the question.
+    /// Validates the question, and reports the first problem.
     pub(super) fn check(&self) -> Result<(), QuestionError> {
-        let (min, max) = AnswerForm::OPTION_COUNT_RANGE;
-        let (option_count, distinct_count) = match &self.form {
-            AnswerForm::Choice { options } => {
-                (options.len(), options.iter().collect::<BTreeSet<_>>().len())
+        if self.text.trim().is_empty() || self.text.len() > Self::MAX_TEXT_BYTES {
+            return invalid(format!("its text has 1 to {} bytes", Self::MAX_TEXT_BYTES));
+        }
+
+        if let AnswerForm::Choice { options } = &self.form {
+            let (min, max) = AnswerForm::OPTION_COUNT_RANGE;
+            let distinct: BTreeSet<&String> = options.iter().collect();
+            if !(min..=max).contains(&options.len()) || distinct.len() < options.len() {
+                return invalid(format!("a choice has {min} to {max} different options"));
             }
-            AnswerForm::Approval | AnswerForm::Fields { .. } => (min, min),
-        };
-        let default = self.default.as_deref();
-        let is_page = |link: &String| {
-            ["https://", "http://"].iter().any(|scheme| link.starts_with(scheme))
-                && link.len() <= Self::MAX_FORM_BYTES
-        };
-        let problem = if self.text.trim().is_empty() || self.text.len() > Self::MAX_TEXT_BYTES {
-            format!("its text has 1 to {} bytes", Self::MAX_TEXT_BYTES)
-        } else if !(min..=max).contains(&option_count) || distinct_count < option_count {
-            format!("a choice has {min} to {max} different options")
-        } else if self.form.size() > Self::MAX_FORM_BYTES {
-            format!("its options or schema have at most {} bytes", Self::MAX_FORM_BYTES)
-        } else if !(Self::TIMEOUT_RANGE_MS.0..=Self::TIMEOUT_RANGE_MS.1).contains(&self.timeout_ms)
+        }
+        if self.form.size() > Self::MAX_FORM_BYTES {
+            let max = Self::MAX_FORM_BYTES;
+            return invalid(format!("its options or schema have at most {max} bytes"));
+        }
+
+        let (min_ms, max_ms) = Self::TIMEOUT_RANGE_MS;
+        if !(min_ms..=max_ms).contains(&self.timeout_ms) {
+            return invalid(format!("its timeout is {min_ms} to {max_ms} ms"));
+        }
+
+        if let Some(details) = &self.details
+            && details.len() > Self::MAX_DETAILS_BYTES
         {
-            format!(
-                "its timeout is {} to {} ms",
-                Self::TIMEOUT_RANGE_MS.0,
-                Self::TIMEOUT_RANGE_MS.1
-            )
-        } else if self.details.as_ref().is_some_and(|text| text.len() > Self::MAX_DETAILS_BYTES) {
-            format!("its details have at most {} bytes", Self::MAX_DETAILS_BYTES)
-        } else if !self.link.as_ref().is_none_or(is_page) {
-            format!("its link is an HTTP URL of at most {} bytes", Self::MAX_FORM_BYTES)
-        } else if default.is_some_and(|answer| !self.accepts(answer)) {
-            "the default answer does not fit".to_owned()
-        } else {
-            return Ok(());
-        };
-        Err(QuestionError::Invalid { reason: problem })
+            return invalid(format!("its details have at most {} bytes", Self::MAX_DETAILS_BYTES));
+        }
+
+        if let Some(link) = &self.link {
+            let max = Self::MAX_FORM_BYTES;
+            let is_http = link.starts_with("https://") || link.starts_with("http://");
+            if !is_http || link.len() > max {
+                return invalid(format!("its link is an HTTP URL of at most {max} bytes"));
+            }
+        }
+
+        if let Some(answer) = &self.default
+            && !self.accepts(answer)
+        {
+            return invalid("the default answer does not fit".to_owned());
+        }
+
+        Ok(())
     }
 
+    /// Whether `answer`, given as JSON, has the requested form and is not too long.
     pub(super) fn accepts(&self, answer: &str) -> bool {
         answer.len() <= Self::MAX_FORM_BYTES && self.form.accepts(answer)
     }
@@ -185,4 +196,9 @@ impl PersonQuestion {
             QuestionEnd::Withdrawn => None,
         }
     }
+}
+
+/// Rejects a question for `reason`.
+fn invalid(reason: String) -> Result<(), QuestionError> {
+    Err(QuestionError::Invalid { reason })
 }

@@ -1,4 +1,7 @@
 //! API view of questions to people.
+//!
+//! The replicated state stores answers as JSON text, and deadlines by the Raft clock. Clients get
+//! parsed answers and wall-clock times instead.
 
 use covey_types::{
     certificate::Role,
@@ -102,16 +105,16 @@ impl From<&PersonQuestion> for OpenQuestionView {
 impl From<&PersonQuestion> for QuestionView {
     fn from(question: &PersonQuestion) -> Self {
         let PersonQuestion { id, plan, by, at, end, .. } = question;
-        let parse = |answer: &str| serde_json::from_str(answer).ok();
-        let (state, answered_by) = match end {
-            None => (QuestionState::Open, None),
-            Some(QuestionEnd::Answered { by, .. }) => (QuestionState::Answered, Some(*by)),
-            Some(QuestionEnd::Expired) => (QuestionState::Expired, None),
-            Some(QuestionEnd::Withdrawn) => (QuestionState::Withdrawn, None),
+
+        let state = match end {
+            None => QuestionState::Open,
+            Some(QuestionEnd::Answered { .. }) => QuestionState::Answered,
+            Some(QuestionEnd::Expired) => QuestionState::Expired,
+            Some(QuestionEnd::Withdrawn) => QuestionState::Withdrawn,
         };
-        let answered_on = match end {
-            Some(QuestionEnd::Answered { device, .. }) => device.clone(),
-            Some(QuestionEnd::Expired | QuestionEnd::Withdrawn) | None => None,
+        let (answered_by, answered_on) = match end {
+            Some(QuestionEnd::Answered { by, device, .. }) => (Some(*by), device.clone()),
+            _ => (None, None),
         };
 
         Self {
@@ -124,9 +127,9 @@ impl From<&PersonQuestion> for QuestionView {
             deadline: Wall(at.0.saturating_add(plan.timeout_ms)),
             role: plan.role,
             node: plan.node,
-            default: plan.default.as_deref().and_then(parse),
+            default: plan.default.as_deref().and_then(parse_answer),
             state,
-            answer: question.answer().and_then(parse),
+            answer: question.answer().and_then(parse_answer),
             answered_by,
             answered_on,
             details: plan.details.clone(),
@@ -134,4 +137,8 @@ impl From<&PersonQuestion> for QuestionView {
             session: plan.session,
         }
     }
+}
+
+fn parse_answer(json: &str) -> Option<Value> {
+    serde_json::from_str(json).ok()
 }

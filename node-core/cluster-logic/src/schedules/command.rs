@@ -1,4 +1,11 @@
 //! Commands of schedules, and their responses.
+//!
+//! Users add, change, start and remove schedules. One member, the *steward*, watches the clock and
+//! *decides* each planned time as a run or a miss. Its commands name the latest decided time that
+//! it knows, so that two stewards cannot decide the same time twice (P1).
+//!
+//! An *overlay* is the copy of the cluster state in which the survivor of two nodes runs schedules
+//! while there is no majority.
 
 use covey_types::{ids::Name, time::Wall};
 use serde::{Deserialize, Serialize};

@@ -1,6 +1,13 @@
 //! State machine of all schedules.
+//!
+//! This machine reads neither a clock nor a cron line. One member, the *steward*, proposes each
+//! planned time when it is due. The machine accepts that time once (P1), submits the task in the
+//! same entry, and records how the task ended.
+//!
+//! Without a majority, the survivor of two nodes runs schedules in an *overlay*, its own copy of
+//! the cluster state. Those runs are merged here when the majority is back.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 
 use covey_types::{
     event::{EventKind, Excerpt},
@@ -10,8 +17,8 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 
 use super::{
-    OverlapRule, RunState, Schedule, ScheduleCommand, ScheduleError, SchedulePlan,
-    ScheduleResponse, ScheduledRun,
+    RunState, Schedule, ScheduleCommand, ScheduleError, SchedulePlan, ScheduleResponse,
+    ScheduledRun,
 };
 use crate::tasks::{ApplyContext, Task, Tasks};
 
@@ -49,9 +56,9 @@ impl Schedules {
         match command {
             ScheduleCommand::Add { name, plan, after } => {
                 self.check_new(&name, &plan, tasks)?;
-                let owner = context.by;
-                let runs = Default::default();
-                self.schedules.insert(name, Schedule { plan: *plan, owner, last: after, runs });
+                let schedule =
+                    Schedule { plan: *plan, owner: context.by, last: after, runs: VecDeque::new() };
+                self.schedules.insert(name, schedule);
             }
             ScheduleCommand::Remove { name } => {
                 if self.schedules.remove(&name).is_none() {
@@ -60,16 +67,7 @@ impl Schedules {
                 self.open.retain(|_, schedule| *schedule != name);
             }
             ScheduleCommand::Start { name } => {
-                let schedule = self.get_mut(&name)?;
-                if let Some(task) = schedule.open_task() {
-                    return Err(ScheduleError::Running { name, task });
-                }
-                let task = schedule.submit(context, tasks);
-                let task =
-                    task.map_err(|error| ScheduleError::Rejected { reason: error.to_string() })?;
-                let run = ScheduledRun::new(context.at, RunState::Running);
-                schedule.record(ScheduledRun { task: Some(task), ..run });
-                self.open.insert(task, name);
+                let task = self.start_now(name, context, tasks)?;
                 response = ScheduleResponse::Started { task };
             }
             ScheduleCommand::Run { name, after, planned } => {
@@ -77,31 +75,22 @@ impl Schedules {
                 if schedule.open_task().is_none() {
                     self.start_run(name, planned, context, tasks, events);
                 } else {
-                    let none_waiting =
-                        schedule.runs.iter().all(|run| run.state != RunState::Waiting);
-                    let should_wait = none_waiting && schedule.plan.overlap == OverlapRule::Wait;
-                    let state = if should_wait { RunState::Waiting } else { RunState::Skipped };
-                    schedule.record(ScheduledRun::new(planned, state));
+                    schedule.record_overlap(planned);
                 }
             }
             ScheduleCommand::Miss { name, after, planned, count } => {
-                let run = ScheduledRun::new(planned, RunState::Missed);
-                self.mark_decided(&name, after, planned)?.record(ScheduledRun { count, ..run });
+                let schedule = self.mark_decided(&name, after, planned)?;
+                schedule
+                    .record(ScheduledRun { count, ..ScheduledRun::new(planned, RunState::Missed) });
                 events.push(EventKind::ScheduleMissed { schedule: name, planned, count });
             }
             ScheduleCommand::MergeOverlay { name, added, last, runs } => {
                 if let Some(plan) = added {
                     self.replace(context, &name, *plan, tasks)?;
                 }
-                let schedule = self.get_mut(&name)?;
-                for run in runs {
-                    events.extend(schedule.enter(&name, run, tasks, context.clock));
-                }
-                schedule.last = schedule.last.max(last);
-                let running_tasks =
-                    schedule.runs.iter().filter(|run| run.state == RunState::Running);
-                let running_tasks: Vec<u64> = running_tasks.filter_map(|run| run.task).collect();
-                self.open.extend(running_tasks.into_iter().map(|task| (task, name.clone())));
+                self.merge_runs(&name, runs, last, context.clock, tasks, events)?;
+
+                // The task of a merged run may have ended already.
                 self.settle(context, tasks, events);
             }
             ScheduleCommand::Realign { name, after, last } => self.realign(name, after, last)?,
@@ -109,6 +98,7 @@ impl Schedules {
                 self.change(&name, *plan, context.by, after, tasks)?;
             }
         }
+
         self.changes += 1;
         Ok(response)
     }
@@ -120,25 +110,32 @@ impl Schedules {
         tasks: &mut Tasks,
         events: &mut Vec<EventKind>,
     ) {
-        let is_over = |task: &u64| tasks.get(*task).is_none_or(Task::is_over);
-        let ended_tasks: Vec<u64> = self.open.keys().copied().filter(is_over).collect();
+        let ended_tasks: Vec<u64> = self
+            .open
+            .keys()
+            .copied()
+            .filter(|task| tasks.get(*task).is_none_or(Task::is_over))
+            .collect();
+
         for task in ended_tasks {
             let Some(name) = self.open.remove(&task) else { continue };
             let Some(schedule) = self.schedules.get_mut(&name) else { continue };
+
             let reason = tasks.get(task).and_then(Task::failure);
             if let Some(run) = schedule.runs.iter_mut().find(|run| run.task == Some(task)) {
                 run.state = if reason.is_some() { RunState::Failed } else { RunState::Done };
                 run.reason.clone_from(&reason);
-                let schedule = name.clone();
-                let planned = run.planned;
-                events.extend(reason.map(|reason| EventKind::ScheduleFailed {
-                    schedule,
-                    planned,
-                    task: Some(task),
-                    reason,
-                }));
+                if let Some(reason) = reason {
+                    events.push(EventKind::ScheduleFailed {
+                        schedule: name.clone(),
+                        planned: run.planned,
+                        task: Some(task),
+                        reason,
+                    });
+                }
             }
             self.changes += 1;
+
             if schedule.open_task().is_none()
                 && let Some(planned) = schedule.take_waiting()
             {
@@ -169,15 +166,67 @@ impl Schedules {
         self.changes
     }
 
+    /// Starts a run at the request of a user, and returns its task. Unlike for a planned run, a
+    /// rejection is returned to the user instead of being recorded.
+    fn start_now(
+        &mut self,
+        name: Name,
+        context: ApplyContext,
+        tasks: &mut Tasks,
+    ) -> Result<u64, ScheduleError> {
+        let schedule = self.get_mut(&name)?;
+        if let Some(task) = schedule.open_task() {
+            return Err(ScheduleError::Running { name, task });
+        }
+
+        let task = schedule
+            .submit(context, tasks)
+            .map_err(|error| ScheduleError::Rejected { reason: error.to_string() })?;
+
+        let run = ScheduledRun::new(context.at, RunState::Running);
+        schedule.record(ScheduledRun { task: Some(task), ..run });
+        self.open.insert(task, name);
+        Ok(task)
+    }
+
+    /// Records the runs that an overlay has decided up to the time `last`.
+    fn merge_runs(
+        &mut self,
+        name: &Name,
+        runs: Vec<ScheduledRun>,
+        last: Wall,
+        clock: u64,
+        tasks: &mut Tasks,
+        events: &mut Vec<EventKind>,
+    ) -> Result<(), ScheduleError> {
+        let Some(schedule) = self.schedules.get_mut(name) else {
+            return Err(ScheduleError::Unknown { name: name.clone() });
+        };
+
+        for run in runs {
+            events.extend(schedule.enter(name, run, tasks, clock));
+        }
+        schedule.last = schedule.last.max(last);
+
+        for run in &schedule.runs {
+            if run.state == RunState::Running
+                && let Some(task) = run.task
+            {
+                self.open.insert(task, name.clone());
+            }
+        }
+        Ok(())
+    }
+
     /// Corrects the latest decided time, if that time is still `after`.
     fn realign(&mut self, name: Name, after: Wall, last: Wall) -> Result<(), ScheduleError> {
         let schedule = self.get_mut(&name)?;
         if after != schedule.last {
             return Err(ScheduleError::Decided { name });
         }
+
         schedule.last = last;
-        // Planned times after the corrected time lie in the future, so they were not
-        // missed.
+        // Planned times after the corrected time lie in the future, so they were not missed.
         schedule.runs.retain(|run| run.state != RunState::Missed || run.planned <= last);
         Ok(())
     }
@@ -192,6 +241,7 @@ impl Schedules {
         tasks: &Tasks,
     ) -> Result<(), ScheduleError> {
         Self::check_plan(&plan, tasks)?;
+
         let schedule = self.get_mut(name)?;
         schedule.plan = plan;
         schedule.owner = owner;
@@ -210,15 +260,18 @@ impl Schedules {
         if self.get(name).is_some_and(|schedule| schedule.plan == plan) {
             return Ok(());
         }
+
+        // The old schedule must not count as a duplicate or against the capacity. It is put back if
+        // the new plan is rejected, because an error leaves the state unchanged.
         let old_entry = self.schedules.remove_entry(name);
         if let Err(error) = self.check_new(name, &plan, tasks) {
             self.schedules.extend(old_entry);
             return Err(error);
         }
+
         self.open.retain(|_, schedule| schedule != name);
-        let owner = context.by;
-        let runs = Default::default();
-        self.schedules.insert(name.clone(), Schedule { plan, owner, last: Wall(0), runs });
+        let schedule = Schedule { plan, owner: context.by, last: Wall(0), runs: VecDeque::new() };
+        self.schedules.insert(name.clone(), schedule);
         Ok(())
     }
 
@@ -235,6 +288,7 @@ impl Schedules {
         if self.schedules.len() >= Self::CAPACITY {
             return Err(ScheduleError::Full { capacity: Self::CAPACITY });
         }
+
         Self::check_plan(plan, tasks)
     }
 
@@ -247,8 +301,10 @@ impl Schedules {
             let reason = "tasks of schedules have no payment and no key".to_owned();
             return Err(ScheduleError::Rejected { reason });
         }
-        let result = tasks.check_one(&plan.task);
-        result.map_err(|error| ScheduleError::Rejected { reason: error.to_string() })
+
+        tasks
+            .check_one(&plan.task)
+            .map_err(|error| ScheduleError::Rejected { reason: error.to_string() })
     }
 
     fn get_mut(&mut self, name: &Name) -> Result<&mut Schedule, ScheduleError> {
@@ -263,9 +319,11 @@ impl Schedules {
         planned: Wall,
     ) -> Result<&mut Schedule, ScheduleError> {
         let schedule = self.get_mut(name)?;
+        // The steward's knowledge is out of date if another decision came first (P1).
         if after != schedule.last || planned <= after {
             return Err(ScheduleError::Decided { name: name.clone() });
         }
+
         schedule.last = planned;
         Ok(schedule)
     }
@@ -280,6 +338,7 @@ impl Schedules {
         events: &mut Vec<EventKind>,
     ) {
         let Some(schedule) = self.schedules.get_mut(&name) else { return };
+
         match schedule.submit(context, tasks) {
             Ok(task) => {
                 let run = ScheduledRun::new(planned, RunState::Running);
@@ -287,11 +346,15 @@ impl Schedules {
                 self.open.insert(task, name);
             }
             Err(error) => {
-                let task = None;
                 let reason = Excerpt::new(&error.to_string());
                 let run = ScheduledRun::new(planned, RunState::Failed);
                 schedule.record(ScheduledRun { reason: Some(reason.clone()), ..run });
-                events.push(EventKind::ScheduleFailed { schedule: name, planned, task, reason });
+                events.push(EventKind::ScheduleFailed {
+                    schedule: name,
+                    planned,
+                    task: None,
+                    reason,
+                });
             }
         }
     }

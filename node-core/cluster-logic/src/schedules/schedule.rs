@@ -1,4 +1,9 @@
 //! Schedule with its latest runs.
+//!
+//! The list of runs is the history that users see, and also the record of whether a run is in
+//! progress (P2). Most runs are appended in order. The exception are runs from an *overlay*, the
+//! copy of the cluster state in which the survivor of two nodes works without a majority: they
+//! arrive late, and may duplicate a run of the other node.
 
 use std::collections::VecDeque;
 
@@ -122,13 +127,14 @@ impl Schedule {
     /// Returns the latest runs as people see them: a run whose task has not begun is queued.
     #[must_use]
     pub fn run_views(&self, tasks: &Tasks) -> Vec<ScheduledRun> {
-        let view = |run: &ScheduledRun| {
+        let mut views = Vec::new();
+        for run in &self.runs {
             let task = run.task.and_then(|task| tasks.get(task));
-            let state =
-                if task.is_some_and(Task::is_queued) { RunState::Queued } else { run.state };
-            ScheduledRun { state, ..run.clone() }
-        };
-        self.runs.iter().map(view).collect()
+            let is_queued = task.is_some_and(Task::is_queued);
+            let state = if is_queued { RunState::Queued } else { run.state };
+            views.push(ScheduledRun { state, ..run.clone() });
+        }
+        views
     }
 
     /// Submits the task as the owner, and returns the id.
@@ -139,9 +145,11 @@ impl Schedule {
     ) -> Result<u64, TaskError> {
         let previous = self.runs.iter().rev().find_map(|run| tasks.get(run.task?));
         let held_until = previous.map_or(0, |task| task.held_until);
-        let id =
-            tasks.submit_one(ApplyContext { by: self.owner, ..context }, self.plan.task.clone())?;
-        // The previous run was abandoned, and may continue on a lost node until its lease ends.
+
+        let as_owner = ApplyContext { by: self.owner, ..context };
+        let id = tasks.submit_one(as_owner, self.plan.task.clone())?;
+
+        // An abandoned run may continue on a lost node until its lease ends, so wait (P2).
         if held_until > context.clock {
             tasks.postpone(id, held_until);
         }
@@ -157,9 +165,20 @@ impl Schedule {
                 last.planned = run.planned;
                 last.count = last.count.saturating_add(run.count);
             }
-            Some(_) | None => self.runs.push_back(run),
+            _ => self.runs.push_back(run),
         }
+
         self.trim();
+    }
+
+    /// Records a planned time at which the previous run has not ended. At most one run waits, and
+    /// only if the plan says so; all others are skipped.
+    pub(super) fn record_overlap(&mut self, planned: Wall) {
+        let none_waiting = self.runs.iter().all(|run| run.state != RunState::Waiting);
+        let should_wait = none_waiting && self.plan.overlap == OverlapRule::Wait;
+
+        let state = if should_wait { RunState::Waiting } else { RunState::Skipped };
+        self.record(ScheduledRun::new(planned, state));
     }
 
     /// Records a run that was decided in an overlay, unless it is recorded already. Returns the
@@ -171,62 +190,84 @@ impl Schedule {
         tasks: &mut Tasks,
         clock: u64,
     ) -> Option<EventKind> {
-        if let Some(task) = run.task {
-            let belongs_to_schedule = |task: &Task| task.spec.queue == self.plan.task.queue;
-            let is_known = self.runs.iter().any(|recorded_run| recorded_run.task == run.task);
-            if is_known || !tasks.get(task).is_some_and(belongs_to_schedule) {
-                return None;
-            }
-            // Both nodes may have decided the same planned time. The run whose task has not started
-            // is discarded; if both have started, both are kept.
-            if let Some(index) =
-                self.runs.iter().position(|recorded_run| recorded_run.planned == run.planned)
-            {
-                let is_unstarted = |task| tasks.get(task).is_some_and(|task| task.attempt == 0);
-                let rival_task = self.runs.get(index).and_then(|recorded_run| recorded_run.task);
-                if rival_task.is_none_or(is_unstarted) {
-                    self.runs.remove(index);
-                    rival_task.into_iter().for_each(|rival_task| tasks.discard(rival_task, clock));
-                } else if is_unstarted(task) {
-                    tasks.discard(task, clock);
-                    return None;
-                }
-            }
-        } else if run.planned <= self.last || run.state == RunState::Running {
+        let is_admitted = match run.task {
+            Some(task) => self.admit_with_task(task, run.planned, tasks, clock),
+            None => self.admit_without_task(&run),
+        };
+        if !is_admitted {
             return None;
-        } else if self
-            .runs
-            .back()
-            .is_some_and(|last| last.task.is_none() && last.state == run.state)
+        }
+
+        let event = run.event(name);
+
+        // The run may be older than recorded runs, so it is inserted by its planned time.
+        let previous = self.runs.iter().rposition(|recorded| recorded.planned <= run.planned);
+        self.runs.insert(previous.map_or(0, |index| index + 1), run);
+        self.trim();
+
+        event
+    }
+
+    /// Decides whether to record the run of an overlay that submitted `task`.
+    ///
+    /// Both nodes may have decided the same planned time. The run whose task has not started is
+    /// then discarded; if both have started, both are kept.
+    fn admit_with_task(&mut self, task: u64, planned: Wall, tasks: &mut Tasks, clock: u64) -> bool {
+        let is_known = self.runs.iter().any(|recorded| recorded.task == Some(task));
+        let belongs_to_schedule =
+            tasks.get(task).is_some_and(|task| task.spec.queue == self.plan.task.queue);
+        if is_known || !belongs_to_schedule {
+            return false;
+        }
+
+        let Some(rival) = self.runs.iter().position(|recorded| recorded.planned == planned) else {
+            return true;
+        };
+        let Some(rival_task) = self.runs.get(rival).and_then(|recorded| recorded.task) else {
+            // The other node started nothing at this time, so the real run replaces its record.
+            self.runs.remove(rival);
+            return true;
+        };
+
+        if is_unstarted(tasks, rival_task) {
+            self.runs.remove(rival);
+            tasks.discard(rival_task, clock);
+        } else if is_unstarted(tasks, task) {
+            tasks.discard(task, clock);
+            return false;
+        }
+        true
+    }
+
+    /// Decides whether to record planned times for which an overlay submitted no task.
+    fn admit_without_task(&mut self, run: &ScheduledRun) -> bool {
+        let is_decided = run.planned <= self.last;
+        if is_decided || run.state == RunState::Running {
+            return false;
+        }
+
+        if let Some(last) = self.runs.back()
+            && last.task.is_none()
+            && last.state == run.state
         {
             // The overlay has added further times to the last record, so its version replaces ours.
             self.runs.pop_back();
         }
-        let ScheduledRun { planned, count, task, .. } = run;
-        let schedule = name.clone();
-        let event = match (run.state, run.reason.clone()) {
-            (RunState::Missed, _) => Some(EventKind::ScheduleMissed { schedule, planned, count }),
-            (_, Some(reason)) => {
-                Some(EventKind::ScheduleFailed { schedule, planned, task, reason })
-            }
-            (_, None) => None,
-        };
-        let previous_index =
-            self.runs.iter().rposition(|recorded_run| recorded_run.planned <= planned);
-        self.runs.insert(previous_index.map_or(0, |index| index + 1), run);
-        self.trim();
-        event
+        true
     }
 
     /// Drops the oldest record beyond [`Self::MAX_RECORDED_RUNS`].
     fn trim(&mut self) {
-        if self.runs.len() > Self::MAX_RECORDED_RUNS {
-            // The records of running and waiting runs must stay, or a second run would start.
-            let is_open =
-                |run: &ScheduledRun| matches!(run.state, RunState::Running | RunState::Waiting);
-            let oldest = self.runs.iter().position(|run| !is_open(run));
-            self.runs.remove(oldest.unwrap_or_default());
+        if self.runs.len() <= Self::MAX_RECORDED_RUNS {
+            return;
         }
+
+        // The records of running and waiting runs must stay, or a second run would start.
+        let oldest_ended = self
+            .runs
+            .iter()
+            .position(|run| !matches!(run.state, RunState::Running | RunState::Waiting));
+        self.runs.remove(oldest_ended.unwrap_or_default());
     }
 
     /// Removes the waiting run, and returns its planned time.
@@ -240,4 +281,20 @@ impl ScheduledRun {
     pub(super) fn new(planned: Wall, state: RunState) -> Self {
         Self { planned, count: 1, state, task: None, reason: None }
     }
+
+    /// Returns the event for a run of the schedule `name` that was missed or has failed.
+    fn event(&self, name: &Name) -> Option<EventKind> {
+        let Self { planned, count, task, .. } = *self;
+        if self.state == RunState::Missed {
+            return Some(EventKind::ScheduleMissed { schedule: name.clone(), planned, count });
+        }
+
+        let reason = self.reason.clone()?;
+        Some(EventKind::ScheduleFailed { schedule: name.clone(), planned, task, reason })
+    }
+}
+
+/// Whether the task exists, and has never been attempted.
+fn is_unstarted(tasks: &Tasks, id: u64) -> bool {
+    tasks.get(id).is_some_and(|task| task.attempt == 0)
 }

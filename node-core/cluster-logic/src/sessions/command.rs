@@ -1,4 +1,8 @@
 //! Commands of sessions and their results.
+//!
+//! The response of an agent reaches the log in one of two ways. The agent's own node submits it, or
+//! the *steward*, the member that calls the participants of the session, relays it. A relayed
+//! response is signed by the agent's node, so that the steward cannot forge it.
 
 use covey_types::{
     attestation::Attestation,
@@ -54,16 +58,17 @@ impl ParticipantResponse {
     /// response to the call with the idempotency key `key`. A failure needs no signature.
     #[must_use]
     pub fn is_attested(&self, reporter: NodeId, key: &str) -> bool {
-        let ParticipantAnswer::Answered { epoch, node, response: answer, signature } = &self.answer
-        else {
+        let ParticipantAnswer::Answered { epoch, node, response, signature } = &self.answer else {
             return true;
         };
-        let agent = &self.agent;
-        let epoch = *epoch;
-        let value = answer.as_bytes();
-        let attestation = Attestation { key, agent, epoch, value };
-        *node == reporter
-            || signature.is_some_and(|signature| attestation.is_signed_by(*node, &signature))
+        if *node == reporter {
+            return true;
+        }
+
+        let Some(signature) = signature else { return false };
+        let attestation =
+            Attestation { key, agent: &self.agent, epoch: *epoch, value: response.as_bytes() };
+        attestation.is_signed_by(*node, signature)
     }
 }
 

@@ -1,15 +1,23 @@
 //! Session engine, common to all protocols: rounds, responses, failures, deadlines and results.
+//!
+//! In each round, the protocol of a session names a question and its recipients. The engine checks
+//! and records their responses, and then asks the protocol whether to wait, to open another round,
+//! or to end with a result. A participant that fails may be replaced by a *spare*, a substitute
+//! that the plan lists.
+//!
+//! Nothing is sent from here. The *steward*, the member that acts for the session, calls the
+//! participants, and proposes their responses and the expiry of rounds.
 
-use covey_types::{
-    ids::{Epoch, Name, NodeId},
-    time::Wall,
-};
+use std::collections::BTreeMap;
+
+use covey_types::{ids::Name, time::Wall};
 use serde_json::json;
 
 use crate::sessions::{
-    AgentInstance, FailurePolicy, JournalEntry, JournalEvent, Participant, ParticipantAnswer,
-    ParticipantFailure, ParticipantResponse, ParticipantState, Session, SessionContext, SessionEnd,
-    SessionError, SessionOptions, SessionPlan,
+    AgentInstance, FailurePolicy, InvalidOption, JournalEntry, JournalEvent, Participant,
+    ParticipantAnswer, ParticipantFailure, ParticipantHistory, ParticipantResponse,
+    ParticipantState, Session, SessionContext, SessionEnd, SessionError, SessionOptions,
+    SessionPlan,
     protocol::{self, ParticipantTable, RunResult, RunStep},
     turnout::Turnout,
 };
@@ -24,24 +32,30 @@ pub(super) struct SubmittedAnswer<'a> {
 }
 
 impl Session {
+    /// Validates `plan`, and starts a session with its first round open.
     pub(super) fn begin(
         id: u64,
         context: SessionContext,
         mut plan: SessionPlan,
-        history: &super::ParticipantHistory,
+        history: &ParticipantHistory,
     ) -> Result<Self, SessionError> {
-        let unknown_protocol = || SessionError::UnknownProtocol { protocol: plan.protocol.clone() };
-        let description = protocol::protocol(&plan.protocol).ok_or_else(unknown_protocol)?;
+        let Some(description) = protocol::protocol(&plan.protocol) else {
+            return Err(SessionError::UnknownProtocol { protocol: plan.protocol });
+        };
         plan.check(description.participant_range)?;
         if description.agents_only && !plan.kinds.is_empty() {
             return Err(SessionError::AgentsOnly { protocol: plan.protocol });
         }
+
         let options = SessionOptions::new(description.options, &plan.options)?;
         let agents: Vec<Name> = plan.participants.iter().map(|(name, _)| name.clone()).collect();
         let table = ParticipantTable { agents: &agents, history, plan: &plan };
         let run = (description.begin)(&options, &table)?;
+
+        // The stored plan spells out the defaults that apply to this session.
         plan.options.clone_from(options.texts());
         plan.quorum_percent = Some(plan.quorum_percent.unwrap_or(description.quorum));
+
         let participants = plan.participants.iter().map(|(agent, instance)| Participant {
             agent: agent.clone(),
             instance: *instance,
@@ -65,10 +79,11 @@ impl Session {
             step: context.revision,
             journal: Vec::new(),
             end: None,
-            assessed: std::collections::BTreeMap::new(),
+            assessed: BTreeMap::new(),
             run,
             plan,
         };
+
         session.open_round(context);
         Ok(session)
     }
@@ -92,17 +107,18 @@ impl Session {
 
     /// Returns the participants with pending responses.
     pub fn pending_participants(&self) -> impl Iterator<Item = &Participant> {
-        let is_awaited = |participant: &&Participant| {
+        self.participants.iter().filter(|participant| {
             self.end.is_none() && participant.state == ParticipantState::Awaited
-        };
-        self.participants.iter().filter(is_awaited)
+        })
     }
 
     /// Returns the maximum length of a response in bytes.
     #[must_use]
     pub fn max_answer(&self) -> usize {
-        let description = protocol::protocol(&self.plan.protocol);
-        description.map_or(Self::MAX_ANSWER_BYTES, |description| description.max_answer)
+        match protocol::protocol(&self.plan.protocol) {
+            Some(description) => description.max_answer,
+            None => Self::MAX_ANSWER_BYTES,
+        }
     }
 
     /// Applies a response submitted by the node of the agent.
@@ -112,11 +128,12 @@ impl Session {
         round: Option<u32>,
         answer: &SubmittedAnswer<'_>,
     ) -> Result<(), SessionError> {
-        // An agent may have the same name as a model or a person of the session.
+        // An agent that has the same name as a model or a person must not answer in their place.
         if self.plan.kinds.contains_key(answer.agent) {
             let agent = answer.agent.clone();
             return Err(SessionError::NotParticipant { agent, session: self.id });
         }
+
         let round = round.unwrap_or(self.round);
         self.record_answer(context, round, answer)?;
         self.advance(context);
@@ -134,13 +151,18 @@ impl Session {
         if round != self.round {
             return Err(SessionError::WrongRound { round, current: self.round });
         }
+
         let mut accepted = 0;
         for ParticipantResponse { agent, answer } in responses {
             // People respond only through their questions (K7).
-            if !self.plan.is_person(agent) {
-                accepted += u32::from(self.apply_response(context, agent, answer));
+            if self.plan.is_person(agent) {
+                continue;
+            }
+            if self.apply_response(context, agent, answer) {
+                accepted += 1;
             }
         }
+
         self.advance(context);
         Ok(accepted)
     }
@@ -169,12 +191,14 @@ impl Session {
         if context.clock < self.round_deadline {
             return Err(SessionError::TooEarly);
         }
+
         self.step = context.revision;
         let silent: Vec<Name> =
             self.pending_participants().map(|participant| participant.agent.clone()).collect();
         for agent in silent {
             self.fail(context, &agent, ParticipantFailure::Silent);
         }
+
         self.advance(context);
         Ok(())
     }
@@ -201,20 +225,18 @@ impl Session {
         answer: &ParticipantAnswer,
     ) -> bool {
         match answer {
-            ParticipantAnswer::Answered { epoch, node, response: answer, signature: _ } => {
+            ParticipantAnswer::Answered { epoch, node, response, signature: _ } => {
                 let instance = AgentInstance { node: *node, epoch: *epoch };
-                match self.record_answer(
-                    context,
-                    self.round,
-                    &SubmittedAnswer { agent, instance, json: answer },
-                ) {
+                let submitted = SubmittedAnswer { agent, instance, json: response };
+
+                match self.record_answer(context, self.round, &submitted) {
                     Ok(()) => true,
                     Err(SessionError::Malformed { problem, .. }) => {
                         self.fail(context, agent, ParticipantFailure::Malformed { problem })
                     }
                     // A duplicate, late or unauthorized response is skipped; it is no failure of
                     // the participant.
-                    Err(_rejected) => false,
+                    Err(_) => false,
                 }
             }
             ParticipantAnswer::Failed(failure) => self.fail(context, agent, failure.clone()),
@@ -228,62 +250,73 @@ impl Session {
         round: u32,
         answer: &SubmittedAnswer<'_>,
     ) -> Result<(), SessionError> {
-        self.check_running()?;
-        let agent = || answer.agent.clone();
-        let not_participant = || SessionError::NotParticipant { agent: agent(), session: self.id };
-        let (index, participant) =
-            self.find_participant(answer.agent).ok_or_else(not_participant)?;
-        // A model or a person has no instance, and may respond on another node in each round.
-        if !self.plan.kinds.contains_key(answer.agent) {
-            check_instance(participant, answer.instance.node, answer.instance.epoch)?;
-        }
-        if round != self.round {
-            return Err(SessionError::WrongRound { round, current: self.round });
-        }
-        match participant.state {
-            ParticipantState::Awaited => {}
-            ParticipantState::Idle => return Err(SessionError::NotAsked { agent: agent() }),
-            ParticipantState::Answered => {
-                return Err(SessionError::AlreadyAnswered { agent: agent() });
-            }
-            ParticipantState::Failed => {
-                return Err(SessionError::ParticipantFailed { agent: agent() });
-            }
-        }
-        if context.clock >= self.round_deadline {
-            return Err(SessionError::TooLate { agent: agent() });
-        }
-        let max = self.max_answer();
-        if answer.json.len() > max {
-            let problem = super::InvalidOption::TooLong { max };
-            return Err(SessionError::Malformed { agent: agent(), problem });
-        }
+        let index = self.check_answer(context, round, answer)?;
+
+        // A response counts as a message. It is charged only once the protocol has accepted it.
         if self.is_over_budget(1) {
             let messages = self.plan.messages.unwrap_or(u32::MAX);
             self.finish(context, SessionEnd::OverBudget { messages });
             return Ok(());
         }
-        let result = self.run.accept_answer(index, answer.json);
-        result.map_err(|problem| SessionError::Malformed { agent: agent(), problem })?;
+        if let Err(problem) = self.run.accept_answer(index, answer.json) {
+            return Err(SessionError::Malformed { agent: answer.agent.clone(), problem });
+        }
         self.messages += 1;
+
         self.step = context.revision;
         if let Some(participant) = self.participants.get_mut(index) {
             participant.state = ParticipantState::Answered;
             participant.answered = true;
             participant.instance = Some(answer.instance);
         }
-        let instance = answer.instance;
-        let submitted_by = context.actor;
-        self.append_journal(
-            context,
-            JournalEvent::Answered {
-                agent: agent(),
-                instance,
-                submitted_by,
-                response: answer.json.to_owned(),
-            },
-        );
+
+        let event = JournalEvent::Answered {
+            agent: answer.agent.clone(),
+            instance: answer.instance,
+            submitted_by: context.actor,
+            response: answer.json.to_owned(),
+        };
+        self.append_journal(context, event);
         Ok(())
+    }
+
+    /// Checks that the session awaits this response (K2, K3), and returns the index of its author.
+    fn check_answer(
+        &self,
+        context: SessionContext,
+        round: u32,
+        answer: &SubmittedAnswer<'_>,
+    ) -> Result<usize, SessionError> {
+        self.check_running()?;
+
+        let agent = answer.agent.clone();
+        let Some((index, participant)) = self.find_participant(&agent) else {
+            return Err(SessionError::NotParticipant { agent, session: self.id });
+        };
+        // A model or a person has no instance, and may respond on another node in each round.
+        if !self.plan.kinds.contains_key(&agent) {
+            check_instance(participant, answer.instance)?;
+        }
+
+        if round != self.round {
+            return Err(SessionError::WrongRound { round, current: self.round });
+        }
+        match participant.state {
+            ParticipantState::Awaited => {}
+            ParticipantState::Idle => return Err(SessionError::NotAsked { agent }),
+            ParticipantState::Answered => return Err(SessionError::AlreadyAnswered { agent }),
+            ParticipantState::Failed => return Err(SessionError::ParticipantFailed { agent }),
+        }
+        if context.clock >= self.round_deadline {
+            return Err(SessionError::TooLate { agent });
+        }
+
+        let max = self.max_answer();
+        if answer.json.len() > max {
+            return Err(SessionError::Malformed { agent, problem: InvalidOption::TooLong { max } });
+        }
+
+        Ok(index)
     }
 
     fn find_participant(&self, agent: &Name) -> Option<(usize, &Participant)> {
@@ -293,34 +326,34 @@ impl Session {
     /// Records the failure of a pending participant; returns `false` if no response was pending.
     fn fail(&mut self, context: SessionContext, agent: &Name, failure: ParticipantFailure) -> bool {
         let entry = self.participants.iter_mut().find(|participant| participant.agent == *agent);
-        let Some(participant) =
-            entry.filter(|participant| participant.state == ParticipantState::Awaited)
-        else {
-            return false;
-        };
-        if self.end.is_some() {
+        let Some(participant) = entry else { return false };
+        if participant.state != ParticipantState::Awaited || self.end.is_some() {
             return false;
         }
         self.step = context.revision;
+
         let is_replaceable = !participant.answered && !self.plan.is_person(agent);
         let in_time = context.clock < self.deadline;
-        let spare = (self.plan.on_failure == FailurePolicy::Replace && is_replaceable && in_time)
-            .then(|| self.spares.pop_front())
-            .flatten();
-        match &spare {
-            Some(spare) => (participant.agent, participant.instance) = (spare.clone(), None),
-            None => participant.state = ParticipantState::Failed,
+        let should_replace =
+            self.plan.on_failure == FailurePolicy::Replace && is_replaceable && in_time;
+        let spare = if should_replace { self.spares.pop_front() } else { None };
+        if let Some(spare) = &spare {
+            // The spare takes over the same index, so the protocol does not notice the change.
+            participant.agent = spare.clone();
+            participant.instance = None;
+        } else {
+            participant.state = ParticipantState::Failed;
         }
-        self.append_journal(
-            context,
-            JournalEvent::Failed { agent: agent.clone(), failure: failure.clone() },
-        );
+
+        let failed = JournalEvent::Failed { agent: agent.clone(), failure: failure.clone() };
+        self.append_journal(context, failed);
+
         if let Some(spare) = spare {
-            self.append_journal(
-                context,
-                JournalEvent::Replaced { agent: agent.clone(), by: spare },
-            );
-            // The open question of a person states the deadline, which therefore stays.
+            let replaced = JournalEvent::Replaced { agent: agent.clone(), by: spare };
+            self.append_journal(context, replaced);
+
+            // The spare gets the full time to answer, unless a person is awaited: the open question
+            // of that person already states the deadline.
             if !self.has_person_in(ParticipantState::Awaited) {
                 self.set_round_deadline(context);
             }
@@ -328,6 +361,7 @@ impl Session {
         } else if self.plan.on_failure == FailurePolicy::Abort {
             self.finish(context, SessionEnd::Aborted { agent: agent.clone(), failure });
         }
+
         true
     }
 
@@ -355,33 +389,37 @@ impl Session {
         }
     }
 
+    /// Starts the next round, and marks the recipients of its question as awaited.
     fn open_round(&mut self, context: SessionContext) {
         let question = self.run.question();
         self.round += 1;
         question.phase.clone_into(&mut self.phase);
         self.set_round_deadline(context);
         self.step = context.revision;
+
         for (index, participant) in self.participants.iter_mut().enumerate() {
             let is_asked = question.recipients.contains(&index);
             participant.state =
                 if is_asked { ParticipantState::Awaited } else { ParticipantState::Idle };
         }
+
         let recipient_names: Vec<Name> =
             self.pending_participants().map(|participant| participant.agent.clone()).collect();
         let message_count = u32::try_from(recipient_names.len()).unwrap_or(u32::MAX);
-        let phase = question.phase.to_owned();
         if self.charge_messages(context, message_count) {
-            self.append_journal(
-                context,
-                JournalEvent::Asked { phase, participants: recipient_names },
-            );
+            let phase = question.phase.to_owned();
+            let event = JournalEvent::Asked { phase, participants: recipient_names };
+            self.append_journal(context, event);
         }
     }
 
+    /// Restarts the time for an answer, which never extends beyond the deadline of the session.
     fn set_round_deadline(&mut self, context: SessionContext) {
         let answer_deadline =
             context.clock.saturating_add(self.plan.answer_timeout_ms.saturating_mul(NANOS_PER_MS));
         self.round_deadline = answer_deadline.min(self.deadline);
+
+        // Participants do not know the Raft clock, so they get the deadline as a wall-clock time.
         let remaining_ms = self.round_deadline.saturating_sub(context.clock) / NANOS_PER_MS;
         self.answer_by = Wall(context.at.0.saturating_add(remaining_ms));
     }
@@ -393,6 +431,7 @@ impl Session {
             self.finish(context, SessionEnd::OverBudget { messages });
             return false;
         }
+
         self.messages = self.messages.saturating_add(count);
         true
     }
@@ -414,20 +453,16 @@ impl Session {
     }
 }
 
-/// Returns an error if the response comes from an outdated instance, or from another node than that
-/// of the known instance.
-fn check_instance(
-    participant: &Participant,
-    node: NodeId,
-    epoch: Epoch,
-) -> Result<(), SessionError> {
-    match participant.instance {
-        Some(instance) if epoch < instance.epoch => {
-            Err(SessionError::StaleInstance { agent: participant.agent.clone() })
-        }
-        Some(instance) if epoch == instance.epoch && node != instance.node => {
-            Err(SessionError::WrongNode { agent: participant.agent.clone(), node: instance.node })
-        }
-        Some(_) | None => Ok(()),
+/// Checks that the `author` of a response is the known instance of the participant, or a later
+/// instance (K3).
+fn check_instance(participant: &Participant, author: AgentInstance) -> Result<(), SessionError> {
+    let Some(known) = participant.instance else { return Ok(()) };
+
+    if author.epoch < known.epoch {
+        return Err(SessionError::StaleInstance { agent: participant.agent.clone() });
     }
+    if author.epoch == known.epoch && author.node != known.node {
+        return Err(SessionError::WrongNode { agent: participant.agent.clone(), node: known.node });
+    }
+    Ok(())
 }

@@ -152,6 +152,13 @@ pub enum InvalidOption {
     InvalidJson { reason: String },
 }
 
+impl SessionError {
+    /// Returns the error for a problem with the value of `option`.
+    pub(super) fn invalid_option(option: &str, problem: InvalidOption) -> Self {
+        Self::Option { option: option.to_owned(), problem }
+    }
+}
+
 impl InvalidOption {
     pub(super) fn from_json_error(error: &serde_json::Error) -> Self {
         Self::InvalidJson { reason: error.to_string() }

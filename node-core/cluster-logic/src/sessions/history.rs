@@ -1,4 +1,9 @@
 //! Records of agents in earlier sessions, from which weights are derived.
+//!
+//! When a session ends, each participant's record notes whether it answered in time, and whether it
+//! agreed with the result. Users may add ratings afterwards. A weighted vote uses these records to
+//! give reliable agents more say. All shares are whole thousandths, so that every node computes
+//! exactly the same weights.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -85,31 +90,36 @@ impl ParticipantHistory {
     /// Returns all records for display, by name.
     #[must_use]
     pub fn views(&self) -> Vec<ParticipantRecordView> {
-        let view = |(agent, record): (&Name, &ParticipantRecord)| ParticipantRecordView {
-            agent: agent.clone(),
-            asked: record.asked,
-            answered: record.answered,
-            judged: record.judged,
-            agreed: record.agreed,
-            feedback: record.feedback.iter().copied().collect(),
-            last: record.last,
-        };
-        self.iter().map(view).collect()
+        self.iter()
+            .map(|(agent, record)| ParticipantRecordView {
+                agent: agent.clone(),
+                asked: record.asked,
+                answered: record.answered,
+                judged: record.judged,
+                agreed: record.agreed,
+                feedback: record.feedback.iter().copied().collect(),
+                last: record.last,
+            })
+            .collect()
     }
 
     /// Returns the record of an agent for an update by `session`, and creates it if needed.
     pub(super) fn record_mut(&mut self, agent: &Name, session: u64) -> &mut ParticipantRecord {
-        if self.records.len() >= Self::MAX_AGENTS
-            && !self.records.contains_key(agent)
-            && let Some(oldest) =
-                self.records.iter().min_by_key(|(_, record)| record.last).map(|(name, _)| name)
-        {
-            let oldest = oldest.clone();
-            self.records.remove(&oldest);
+        if self.records.len() >= Self::MAX_AGENTS && !self.records.contains_key(agent) {
+            self.evict_oldest();
         }
+
         let record = self.records.entry(agent.clone()).or_default();
         record.last = session;
         record
+    }
+
+    /// Forgets the agent whose last session is the oldest.
+    fn evict_oldest(&mut self) {
+        if let Some((agent, _)) = self.records.iter().min_by_key(|(_, record)| record.last) {
+            let agent = agent.clone();
+            self.records.remove(&agent);
+        }
     }
 }
 
@@ -123,8 +133,10 @@ impl ParticipantRecord {
     /// Default for a share without data, in thousandths.
     const DEFAULT_THOUSANDTHS: u64 = 500;
 
+    /// Adds a rating. At the limit of domains, a rating in a new domain counts only in general.
     pub(super) fn assess(&mut self, domain: &Name, feedback: SessionFeedback) {
         push_bounded(&mut self.feedback, feedback, Self::MAX_RATINGS);
+
         if self.domains.len() < Self::MAX_DOMAINS || self.domains.contains_key(domain) {
             let ratings = self.domains.entry(domain.clone()).or_default();
             push_bounded(ratings, feedback.accuracy, Self::MAX_RATINGS_PER_DOMAIN);
@@ -146,18 +158,22 @@ impl ParticipantRecord {
     /// Returns the mean rating of correctness in a domain, in thousandths.
     #[must_use]
     pub fn in_domain(&self, domain: &Name) -> u64 {
-        let ratings =
-            self.domains.get(domain).map(|ratings| ratings.iter().map(|&rating| u64::from(rating)));
-        ratings.map_or(Self::DEFAULT_THOUSANDTHS, |ratings| mean(ratings, 10))
+        let Some(ratings) = self.domains.get(domain) else { return Self::DEFAULT_THOUSANDTHS };
+
+        // A percentage times 10 is in thousandths.
+        mean(ratings.iter().copied().map(u64::from), 10)
     }
 
     /// Returns the mean of the latest ratings of correctness and efficiency, in thousandths.
     #[must_use]
     pub fn performance(&self) -> u64 {
-        let sum_of_both =
-            |rating: &SessionFeedback| u64::from(rating.accuracy) + u64::from(rating.efficiency);
+        let sums = self
+            .feedback
+            .iter()
+            .map(|rating| u64::from(rating.accuracy) + u64::from(rating.efficiency));
+
         // The sum of two percentages times 5 is their mean in thousandths.
-        mean(self.feedback.iter().map(sum_of_both), 5)
+        mean(sums, 5)
     }
 }
 
@@ -165,8 +181,15 @@ fn thousandths_of(part: u64, whole: u64) -> u64 {
     part.saturating_mul(1_000).checked_div(whole).unwrap_or(ParticipantRecord::DEFAULT_THOUSANDTHS)
 }
 
+/// Returns the mean of `values` times `scale`, or the default share if there are no values.
 fn mean(values: impl Iterator<Item = u64>, scale: u64) -> u64 {
-    let (sum, count) = values.fold((0, 0), |(sum, count), value| (sum + value, count + 1));
+    let mut sum: u64 = 0;
+    let mut count: u64 = 0;
+    for value in values {
+        sum += value;
+        count += 1;
+    }
+
     (sum * scale).checked_div(count).unwrap_or(ParticipantRecord::DEFAULT_THOUSANDTHS)
 }
 

@@ -1,4 +1,9 @@
 //! State machine of all sessions.
+//!
+//! A session is one run of a protocol, such as a vote, by which agents, models and people reach a
+//! common result. This file passes each committed command to its session, whose rules are in
+//! `engine.rs`. A session that has ended is entered in the records of its participants, and is kept
+//! until newer sessions push it out (K5).
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -12,9 +17,9 @@ use serde::{Deserialize, Serialize};
 use crate::{
     questions::Questions,
     sessions::{
-        AgentInstance, InvalidOption, ParticipantHistory, Session, SessionCommand, SessionEnd,
-        SessionError, SessionFeedback, SessionPlan, SessionResponse, SessionResult,
-        engine::SubmittedAnswer, people::PersonTurns,
+        AgentInstance, InvalidOption, JournalEvent, ParticipantHistory, ParticipantState, Session,
+        SessionCommand, SessionEnd, SessionError, SessionFeedback, SessionPlan, SessionResponse,
+        SessionResult, engine::SubmittedAnswer, people::PersonTurns,
     },
 };
 
@@ -26,10 +31,12 @@ pub struct Sessions {
     ended: BTreeMap<u64, Session>,
     /// Id and size in bytes of each session in `ended`, in the order in which they ended.
     order: VecDeque<(u64, usize)>,
+    /// Sum of the sizes in `order`.
     kept_bytes: usize,
     history: ParticipantHistory,
     /// Revision of the last change.
     step: u64,
+    /// Open questions by which running sessions ask people.
     #[serde(default)]
     people: PersonTurns,
     /// Id of the latest session.
@@ -72,18 +79,16 @@ impl Sessions {
     ) -> SessionResult {
         let response = match command {
             SessionCommand::Start(plan) => self.start(context, *plan, events)?,
-            SessionCommand::Answer { session, round, agent, epoch, response: answer } => {
+            SessionCommand::Answer { session, round, agent, epoch, response } => {
                 let instance = AgentInstance { node: context.actor, epoch };
-                let answer = SubmittedAnswer { agent: &agent, instance, json: &answer };
+                let answer = SubmittedAnswer { agent: &agent, instance, json: &response };
                 self.running_mut(session)?.apply_submission(context, round, &answer)?;
                 SessionResponse::ResponsesRecorded { taken: 1 }
             }
             SessionCommand::RecordResponses { session, round, responses } => {
-                SessionResponse::ResponsesRecorded {
-                    taken: self
-                        .running_mut(session)?
-                        .apply_responses(context, round, &responses)?,
-                }
+                let taken =
+                    self.running_mut(session)?.apply_responses(context, round, &responses)?;
+                SessionResponse::ResponsesRecorded { taken }
             }
             SessionCommand::ExpireRound { session, round } => {
                 self.running_mut(session)?.expire_round(context, round)?;
@@ -98,6 +103,7 @@ impl Sessions {
                 self.assess(session, agent, feedback)?
             }
         };
+
         self.step = context.revision;
         self.archive_ended(events);
         Ok(response)
@@ -111,7 +117,9 @@ impl Sessions {
         events: &mut Vec<EventKind>,
     ) {
         self.people.reconcile(context, &mut self.running, questions, events);
-        if self.running.values().any(|session| session.step == context.revision) {
+
+        let has_changed = self.running.values().any(|session| session.step == context.revision);
+        if has_changed {
             self.step = context.revision;
             self.archive_ended(events);
         }
@@ -183,12 +191,14 @@ impl Sessions {
         self.running.get_mut(&session).ok_or(SessionError::UnknownSession { session })
     }
 
+    /// Stores the rating of a participant, which is possible once, after the end of the session.
     fn assess(&mut self, session: u64, agent: Name, feedback: SessionFeedback) -> SessionResult {
         if self.running.contains_key(&session) {
             return Err(SessionError::StillRunning { session });
         }
         let ended_session =
             self.ended.get_mut(&session).ok_or(SessionError::UnknownSession { session })?;
+
         if !ended_session.participants.iter().any(|participant| participant.agent == agent) {
             return Err(SessionError::NotParticipant { agent, session });
         }
@@ -199,6 +209,7 @@ impl Sessions {
             let problem = InvalidOption::OutOfRange { min: 0, max: 100 };
             return Err(SessionError::Option { option: "feedback".to_owned(), problem });
         }
+
         self.history.record_mut(&agent, session).assess(&ended_session.plan.domain, feedback);
         ended_session.assessed.insert(agent, feedback);
         Ok(SessionResponse::Assessed)
@@ -207,16 +218,18 @@ impl Sessions {
     /// Moves the sessions that have ended from `running` to `ended`, and evicts the oldest ones
     /// beyond the limits.
     fn archive_ended(&mut self, events: &mut Vec<EventKind>) {
-        let ended = self.running.extract_if(.., |_, session| session.end.is_some());
-        let ended: Vec<_> = ended.collect();
+        let ended: Vec<(u64, Session)> =
+            self.running.extract_if(.., |_, session| session.end.is_some()).collect();
         for (id, session) in ended {
             self.update_history(&session);
             events.extend(session_event(&session));
+
             let bytes = session.size_estimate();
             self.kept_bytes += bytes;
             self.order.push_back((id, bytes));
             self.ended.insert(id, session);
         }
+
         while self.order.len() > Self::MAX_ENDED || self.kept_bytes > Self::MAX_ENDED_BYTES {
             let Some((oldest, bytes)) = self.order.pop_front() else { break };
             self.kept_bytes -= bytes;
@@ -237,21 +250,24 @@ impl Sessions {
             ) => false,
             Some(SessionEnd::OverBudget { .. } | SessionEnd::Cancelled { .. }) | None => return,
         };
+
+        // A participant that was replaced by a spare appears only in the journal.
         for entry in &session.journal {
-            // A spare has taken the place of this participant.
-            if let super::JournalEvent::Replaced { agent, .. } = &entry.event {
+            if let JournalEvent::Replaced { agent, .. } = &entry.event {
                 self.history.record_mut(agent, session.id).asked += 1;
             }
         }
+
         for (index, participant) in session.participants.iter().enumerate() {
             // The session ended early without this response, which is not held against the agent.
-            if participant.state == super::ParticipantState::Awaited {
+            if participant.state == ParticipantState::Awaited {
                 continue;
             }
             // No round asked this participant, or none waited for its response.
             if !participant.answered && !has_failed(session, &participant.agent) {
                 continue;
             }
+
             let record = self.history.record_mut(&participant.agent, session.id);
             record.asked += 1;
             record.answered += u64::from(participant.answered);
@@ -265,11 +281,13 @@ impl Sessions {
 
 /// Returns `true` if `agent` failed in any round of `session`.
 fn has_failed(session: &Session, agent: &Name) -> bool {
-    session.journal.iter().any(|entry| {
-        matches!(&entry.event, super::JournalEvent::Failed { agent: failed, .. } if failed == agent)
+    session.journal.iter().any(|entry| match &entry.event {
+        JournalEvent::Failed { agent: failed, .. } => failed == agent,
+        _ => false,
     })
 }
 
+/// Returns the event that announces the end of `session`; `None` while it runs.
 fn session_event(session: &Session) -> Option<EventKind> {
     let (outcome, summary) = match session.end.as_ref()? {
         SessionEnd::Finished { settled: true, summary, .. } => {
@@ -291,6 +309,7 @@ fn session_event(session: &Session) -> Option<EventKind> {
         SessionEnd::Expired => (SessionOutcome::Expired, String::new()),
         SessionEnd::Cancelled { reason, .. } => (SessionOutcome::Cancelled, reason.clone()),
     };
+
     Some(EventKind::SessionEnded {
         session: session.id,
         protocol: session.plan.protocol.clone(),

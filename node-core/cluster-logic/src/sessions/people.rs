@@ -1,7 +1,9 @@
 //! People as participants: each turn of a person is a question to people.
 //!
 //! The log entry that opens a round asks the question, and the entry with the answer records the
-//! response. No steward relays it, so the rules for answering questions decide who may respond.
+//! response. No node relays the response, so the rules for answering questions decide who may
+//! respond. After each change of sessions or questions, `reconcile` restores the rule that a
+//! question is open exactly while its session awaits the person (K7).
 
 use std::collections::BTreeMap;
 
@@ -28,6 +30,7 @@ use crate::{
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct PersonTurns(BTreeMap<u64, PersonTurn>);
 
+/// Turn of one person to respond in one round of a session.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct PersonTurn {
     session: u64,
@@ -46,54 +49,67 @@ impl PersonTurns {
         events: &mut Vec<EventKind>,
     ) {
         // Each outcome ends a turn, which may end the round and begin the next one.
-        while let Some((turn, answer)) = self
-            .take_ended(sessions, questions, context, events)
-            .or_else(|| self.ask_all(sessions, questions, context, events))
-        {
+        loop {
+            self.withdraw_obsolete(sessions, questions, context, events);
+
+            let outcome = self
+                .take_ended(sessions, questions)
+                .or_else(|| self.ask_all(sessions, questions, context, events));
+            let Some((turn, answer)) = outcome else { return };
+
             let Some(session) = sessions.get_mut(&turn.session) else { return };
             session.apply_person_response(context, &turn.person, &answer);
         }
     }
 
-    /// Withdraws obsolete questions, and removes and returns the first turn whose question ended.
-    fn take_ended(
+    /// Withdraws and forgets the questions whose answer no session awaits any more.
+    fn withdraw_obsolete(
         &mut self,
         sessions: &BTreeMap<u64, Session>,
         questions: &mut Questions,
         context: SessionContext,
         events: &mut Vec<EventKind>,
-    ) -> Option<(PersonTurn, ParticipantAnswer)> {
-        self.0.retain(|question, turn| {
-            let is_awaited =
-                sessions.get(&turn.session).is_some_and(|session| turn.is_open(session));
-            if !is_awaited && let Some(by) = questions.get(*question).map(|asked| asked.by) {
-                let context = ApplyContext { clock: context.clock, by, at: context.at };
-                // The question may have ended already.
-                drop(questions.apply(
-                    context,
-                    QuestionCommand::Withdraw { question: *question },
-                    events,
-                ));
+    ) {
+        self.0.retain(|&question, turn| {
+            if sessions.get(&turn.session).is_some_and(|session| turn.is_open(session)) {
+                return true;
             }
-            is_awaited
+
+            if let Some(asked) = questions.get(question) {
+                // Only the node that asked may withdraw a question.
+                let asker = ApplyContext { clock: context.clock, by: asked.by, at: context.at };
+                // An error means that the question has ended already, which is just as good.
+                let _ = questions.apply(asker, QuestionCommand::Withdraw { question }, events);
+            }
+            false
         });
-        let (question, end) =
-            self.0.keys().find_map(|id| Some((*id, questions.get(*id)?.end.as_ref()?)))?;
+    }
+
+    /// Removes the first turn whose question has ended, and returns it with its outcome.
+    fn take_ended(
+        &mut self,
+        sessions: &BTreeMap<u64, Session>,
+        questions: &Questions,
+    ) -> Option<(PersonTurn, ParticipantAnswer)> {
+        let (question, end) = self.0.keys().find_map(|&question| {
+            let end = questions.get(question)?.end.as_ref()?;
+            Some((question, end))
+        })?;
         let turn = self.0.remove(&question)?;
-        let request = sessions.get(&turn.session).and_then(Session::request);
-        let answer = if let (QuestionEnd::Answered { by, answer, .. }, Some(request)) =
-            (end, request)
+
+        let outcome = if let QuestionEnd::Answered { by, answer, .. } = end
+            && let Some(request) = sessions.get(&turn.session).and_then(Session::request)
         {
             let response = response_of(&request, answer).to_string();
             ParticipantAnswer::Answered { epoch: Epoch(0), node: *by, response, signature: None }
         } else {
             ParticipantAnswer::Failed(ParticipantFailure::Silent)
         };
-        Some((turn, answer))
+        Some((turn, outcome))
     }
 
-    /// Asks the awaited people without a question, until a question is refused. Returns that turn,
-    /// with the failure.
+    /// Asks every awaited person who has no question yet. If a question is refused, stops and
+    /// returns that turn with the failure.
     fn ask_all(
         &mut self,
         sessions: &BTreeMap<u64, Session>,
@@ -101,10 +117,12 @@ impl PersonTurns {
         context: SessionContext,
         events: &mut Vec<EventKind>,
     ) -> Option<(PersonTurn, ParticipantAnswer)> {
-        let is_asking = |session: &&Session| {
-            !session.plan.kinds.is_empty() && context.clock < session.round_deadline
-        };
-        for session in sessions.values().filter(is_asking) {
+        for session in sessions.values() {
+            let has_only_agents = session.plan.kinds.is_empty();
+            if has_only_agents || context.clock >= session.round_deadline {
+                continue;
+            }
+
             for Participant { agent, .. } in session.pending_participants() {
                 let turn =
                     PersonTurn { session: session.id, round: session.round, person: agent.clone() };
@@ -112,6 +130,7 @@ impl PersonTurns {
                     continue;
                 }
                 let Some(plan) = question_to(session, agent, context.clock) else { continue };
+
                 // The question counts towards the limit of the client that started the session.
                 let asker = ApplyContext { clock: context.clock, by: session.by, at: context.at };
                 match questions.apply(asker, QuestionCommand::Ask(Box::new(plan)), events) {
@@ -126,11 +145,13 @@ impl PersonTurns {
                 }
             }
         }
+
         None
     }
 }
 
 impl PersonTurn {
+    /// Whether `session` still awaits the response of this turn.
     fn is_open(&self, session: &Session) -> bool {
         session.round == self.round
             && session.pending_participants().any(|participant| participant.agent == self.person)
@@ -144,10 +165,15 @@ fn question_to(session: &Session, participant: &Name, clock: u64) -> Option<Ques
     };
     let request = session.request()?;
 
+    // The first line of the subject is the question. The other lines become its details, followed
+    // by the texts that the person has to review or judge.
     let subject = session.plan.subject.trim();
     let (title, rest) = subject.split_once('\n').unwrap_or((subject, ""));
-    let rest = (!rest.is_empty()).then(|| rest.trim_start_matches('\n').to_owned());
-    let details: Vec<String> = rest.into_iter().chain(request.material()).collect();
+    let mut details = Vec::new();
+    if !rest.is_empty() {
+        details.push(rest.trim_start_matches('\n').to_owned());
+    }
+    details.extend(request.material());
 
     let remaining_ms = session.round_deadline.saturating_sub(clock) / 1_000_000;
     Some(QuestionPlan {
@@ -158,38 +184,52 @@ fn question_to(session: &Session, participant: &Name, clock: u64) -> Option<Ques
         node,
         timeout_ms: remaining_ms.max(QuestionPlan::TIMEOUT_RANGE_MS.0),
         default: None,
-        details: (!details.is_empty()).then(|| details.join("\n\n")),
+        details: if details.is_empty() { None } else { Some(details.join("\n\n")) },
         link: None,
         session: Some(session.id),
     })
 }
 
+/// Returns the form in which a person answers `request`.
 fn form_of(request: &SessionRequest) -> AnswerForm {
-    let text = |title: &str| json!({ "type": "string", "title": title, "minLength": 1 });
-    let (properties, required) = match request {
-        SessionRequest::Vote { options } => return AnswerForm::Choice { options: options.clone() },
+    match request {
+        SessionRequest::Vote { options } => AnswerForm::Choice { options: options.clone() },
         SessionRequest::Weigh {} => {
-            return AnswerForm::Choice { options: SessionRequest::VOTES.map(String::from).into() };
+            AnswerForm::Choice { options: SessionRequest::VOTES.map(String::from).into() }
         }
-        SessionRequest::Solve { .. } => (json!({ "answer": text("Your answer") }), vec!["answer"]),
+        SessionRequest::Solve { .. } => {
+            fields_form(&json!({ "answer": text_field("Your answer") }), &["answer"])
+        }
         SessionRequest::Propose { .. } => {
-            (json!({ "proposal": text("Your text") }), vec!["proposal"])
+            fields_form(&json!({ "proposal": text_field("Your text") }), &["proposal"])
         }
         SessionRequest::Review { .. } => {
             let accept = json!({ "type": "boolean", "title": "Accept the text" });
-            (json!({ "accept": accept, "critique": text("Objection") }), vec!["accept"])
+            let properties = json!({ "accept": accept, "critique": text_field("Objection") });
+            fields_form(&properties, &["accept"])
         }
         SessionRequest::Judge { answers } => {
-            let points = |number: &String| {
+            let mut properties = Map::new();
+            for number in answers.keys() {
                 let title = format!("Points for answer {number}, 0 to 100");
                 let field =
                     json!({ "type": "integer", "title": title, "minimum": 0, "maximum": 100 });
-                (number.clone(), field)
-            };
-            let properties: Map<String, Value> = answers.keys().map(points).collect();
-            (properties.into(), answers.keys().map(String::as_str).collect())
+                properties.insert(number.clone(), field);
+            }
+
+            let required: Vec<&str> = answers.keys().map(String::as_str).collect();
+            fields_form(&Value::Object(properties), &required)
         }
-    };
+    }
+}
+
+/// Returns the JSON Schema of a text that must not be empty.
+fn text_field(title: &str) -> Value {
+    json!({ "type": "string", "title": title, "minLength": 1 })
+}
+
+/// Returns a form with the fields `properties`, and no others.
+fn fields_form(properties: &Value, required: &[&str]) -> AnswerForm {
     let schema = json!({
         "properties": properties, "required": required, "additionalProperties": false,
     });
@@ -199,6 +239,7 @@ fn form_of(request: &SessionRequest) -> AnswerForm {
 /// Converts the answer of a person to the response that the protocol expects.
 fn response_of(request: &SessionRequest, answer: &str) -> Value {
     let mut answer: Value = serde_json::from_str(answer).unwrap_or_default();
+
     match request {
         SessionRequest::Vote { .. } => json!({ "option": answer }),
         SessionRequest::Weigh {} => json!({ "vote": answer }),

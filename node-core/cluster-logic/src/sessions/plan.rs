@@ -1,4 +1,9 @@
 //! Configuration of a session.
+//!
+//! The client that starts a session submits a [`SessionPlan`]: the protocol, the subject, the
+//! participants, the timeouts, and what to do if a participant fails. A *spare* is an agent that
+//! may stand in for a failed participant. The plan is stored in the Raft log, so its size is
+//! limited (K5).
 
 use std::collections::BTreeMap;
 
@@ -186,8 +191,10 @@ impl SessionPlan {
     /// neither to a spare nor to the participant's next instance.
     #[must_use]
     pub fn has_budget(&self) -> bool {
-        let text = |option: &str| self.options.get(option).map_or("", |text| text.trim());
-        ["tokens", "credits"].into_iter().any(|option| !text(option).is_empty())
+        ["tokens", "credits"]
+            .into_iter()
+            .filter_map(|option| self.options.get(option))
+            .any(|value| !value.trim().is_empty())
     }
 
     /// Returns `true` if a participant is a person.
@@ -208,54 +215,74 @@ impl SessionPlan {
     }
 
     /// Validates the plan, apart from the options of the protocol.
-    pub(super) fn check(&self, (min, max): (usize, usize)) -> Result<(), SessionError> {
-        let have = self.participants.len();
-        if have < min {
-            return Err(SessionError::TooFewParticipants { have, min });
-        }
-        if have > max.min(Session::MAX_PARTICIPANTS) {
-            return Err(SessionError::TooManyParticipants {
-                have,
-                max: max.min(Session::MAX_PARTICIPANTS),
-            });
-        }
-        if self.spares.len() > Self::MAX_SPARES {
-            return Err(SessionError::TooManyParticipants {
-                have: self.spares.len(),
-                max: Self::MAX_SPARES,
-            });
-        }
+    pub(super) fn check(&self, participant_range: (usize, usize)) -> Result<(), SessionError> {
+        let (min, max) = participant_range;
+        self.check_counts(min, max.min(Session::MAX_PARTICIPANTS))?;
         self.check_names()?;
         self.check_kinds()?;
-        let is_too_long =
-            self.options.iter().map(|(key, value)| key.len() + value.len()).sum::<usize>()
-                > Self::MAX_OPTIONS_BYTES
-                || self.subject.len() > Self::MAX_SUBJECT_BYTES
-                || self.tags.len() > Self::MAX_TAGS
-                || self.tags.iter().any(|tag| tag.is_empty() || tag.len() > Self::MAX_TAG_BYTES);
-        if is_too_long {
-            return Err(SessionError::TooLong);
-        }
-        let (min, max) = Self::TIMEOUT_RANGE_MS;
-        let is_in_range = |span: u64| (min..=max).contains(&span);
-        if !is_in_range(self.answer_timeout_ms)
-            || !is_in_range(self.timeout_ms)
-            || self.answer_timeout_ms > self.timeout_ms
-        {
-            return Err(SessionError::Timeouts { min_ms: min, max_ms: max });
-        }
+        self.check_sizes()?;
+        self.check_timeouts()?;
+
         if self.quorum_percent.is_some_and(|percent| percent > 100) {
             let problem = InvalidOption::OutOfRange { min: 0, max: 100 };
             return Err(SessionError::Option { option: "quorum_percent".to_owned(), problem });
         }
+
         let may_replace = self.on_failure == FailurePolicy::Replace && !self.has_budget();
         if !may_replace && !self.spares.is_empty() {
             let option = "spares".to_owned();
             return Err(SessionError::Option { option, problem: InvalidOption::NoEffect });
         }
+
         Ok(())
     }
 
+    /// Checks that there are `min` to `max` participants, and not too many spares.
+    fn check_counts(&self, min: usize, max: usize) -> Result<(), SessionError> {
+        let have = self.participants.len();
+        if have < min {
+            return Err(SessionError::TooFewParticipants { have, min });
+        }
+        if have > max {
+            return Err(SessionError::TooManyParticipants { have, max });
+        }
+
+        let spares = self.spares.len();
+        if spares > Self::MAX_SPARES {
+            return Err(SessionError::TooManyParticipants { have: spares, max: Self::MAX_SPARES });
+        }
+        Ok(())
+    }
+
+    fn check_sizes(&self) -> Result<(), SessionError> {
+        let options_bytes: usize =
+            self.options.iter().map(|(key, value)| key.len() + value.len()).sum();
+        let has_invalid_tag =
+            self.tags.iter().any(|tag| tag.is_empty() || tag.len() > Self::MAX_TAG_BYTES);
+
+        if options_bytes > Self::MAX_OPTIONS_BYTES
+            || self.subject.len() > Self::MAX_SUBJECT_BYTES
+            || self.tags.len() > Self::MAX_TAGS
+            || has_invalid_tag
+        {
+            return Err(SessionError::TooLong);
+        }
+        Ok(())
+    }
+
+    fn check_timeouts(&self) -> Result<(), SessionError> {
+        let (min_ms, max_ms) = Self::TIMEOUT_RANGE_MS;
+        let range = min_ms..=max_ms;
+        let are_in_range =
+            range.contains(&self.answer_timeout_ms) && range.contains(&self.timeout_ms);
+
+        if !are_in_range || self.answer_timeout_ms > self.timeout_ms {
+            return Err(SessionError::Timeouts { min_ms, max_ms });
+        }
+        Ok(())
+    }
+
+    /// Checks that each model and person is a participant, and that no model has too long a name.
     fn check_kinds(&self) -> Result<(), SessionError> {
         for (name, kind) in &self.kinds {
             if self.participants.iter().all(|(participant, _)| participant != name) {
@@ -271,10 +298,12 @@ impl SessionPlan {
         Ok(())
     }
 
+    /// Checks that no name occurs twice among the participants and the spares.
     fn check_names(&self) -> Result<(), SessionError> {
         let mut names: Vec<&Name> = self.participants.iter().map(|(name, _)| name).collect();
         names.extend(&self.spares);
         names.sort_unstable();
+
         match names.array_windows().find(|[a, b]| a == b) {
             Some([agent, _]) => Err(SessionError::DuplicateParticipant { agent: (*agent).clone() }),
             None => Ok(()),

@@ -1,5 +1,9 @@
 //! Protocols of sessions: common interface and registry.
 //!
+//! A protocol, such as a vote or a review, decides what the participants of a session are asked,
+//! and how their responses become a result. A *run* is the state of the protocol in one session. An
+//! *adviser* is a participant whose response is shown, but not counted.
+//!
 //! A new protocol is a module and a line in the list at the end. A change that would alter the
 //! result of running sessions requires a new protocol, since a session keeps the state machine and
 //! version of its start.
@@ -101,16 +105,22 @@ pub(super) struct ParticipantTable<'a> {
 impl ParticipantTable<'_> {
     /// Returns the indices of the people.
     fn people(&self) -> Vec<usize> {
-        let people = self.agents.iter().enumerate().filter(|(_, name)| self.plan.is_person(name));
-        people.map(|(index, _)| index).collect()
+        self.agents
+            .iter()
+            .enumerate()
+            .filter(|(_, name)| self.plan.is_person(name))
+            .map(|(index, _)| index)
+            .collect()
     }
 
-    /// Returns the indices of the models and agents if people take part, and else none (K8).
+    /// Returns the indices of the advisers. If people take part, all models and agents only advise
+    /// (K8); otherwise there are no advisers.
     fn advisers(&self) -> Vec<usize> {
         let people = self.people();
         if people.is_empty() {
             return Vec::new();
         }
+
         (0..self.agents.len()).filter(|index| !people.contains(index)).collect()
     }
 }

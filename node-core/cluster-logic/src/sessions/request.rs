@@ -1,4 +1,8 @@
 //! Requests of sessions in the form in which models and people get them.
+//!
+//! An agent gets the question of a round as a method call with a JSON body. A model needs a prompt
+//! instead, and a person needs a form. Both are built from a [`SessionRequest`], which is that same
+//! call parsed into a type.
 
 use std::collections::BTreeMap;
 
@@ -48,8 +52,11 @@ impl SessionRequest {
             | Self::Solve { .. }
             | Self::Propose { proposal: None, .. } => Vec::new(),
             Self::Propose { proposal: Some(proposal), critiques } => {
-                let objections = critiques.values().map(|text| format!("Objection:\n{text}"));
-                [format!("Previous text:\n{proposal}")].into_iter().chain(objections).collect()
+                let mut texts = vec![format!("Previous text:\n{proposal}")];
+                for critique in critiques.values() {
+                    texts.push(format!("Objection:\n{critique}"));
+                }
+                texts
             }
             Self::Review { proposal } => vec![format!("Proposed text:\n{proposal}")],
             Self::Judge { answers } => {

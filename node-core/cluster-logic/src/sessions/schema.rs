@@ -1,4 +1,8 @@
 //! Options of protocols and their text format.
+//!
+//! Each protocol of sessions declares its options, and users give their values as text, such as
+//! `cpu=8, memory=64`. The texts are validated once, when the session starts, so the protocol can
+//! read them without handling errors.
 
 use std::collections::BTreeMap;
 
@@ -60,22 +64,28 @@ impl SessionOptions {
         schema: &[ProtocolOption],
         requested: &BTreeMap<String, String>,
     ) -> Result<Self, SessionError> {
-        let option_error =
-            |option: &str, problem| SessionError::Option { option: option.to_owned(), problem };
-        let is_known = |key: &&String| schema.iter().any(|field| field.name == **key);
-        if let Some(key) = requested.keys().find(|key| !is_known(key)) {
-            return Err(option_error(key, InvalidOption::Unknown));
+        for key in requested.keys() {
+            let is_known = schema.iter().any(|field| field.name == key.as_str());
+            if !is_known {
+                return Err(SessionError::invalid_option(key, InvalidOption::Unknown));
+            }
         }
+
         let mut values = BTreeMap::new();
         for field in schema {
             let text = requested.get(field.name).map_or(field.default, |text| text.trim());
             if !text.is_empty() {
-                field.kind.check(text).map_err(|problem| option_error(field.name, problem))?;
+                field
+                    .kind
+                    .check(text)
+                    .map_err(|problem| SessionError::invalid_option(field.name, problem))?;
             } else if requested.contains_key(field.name) && !field.default.is_empty() {
-                return Err(option_error(field.name, InvalidOption::Missing));
+                // An option with a default always has a value, so it cannot be set to nothing.
+                return Err(SessionError::invalid_option(field.name, InvalidOption::Missing));
             }
             values.insert(field.name.to_owned(), text.to_owned());
         }
+
         Ok(Self(values))
     }
 
@@ -114,6 +124,7 @@ impl SessionOptions {
 }
 
 impl ProtocolOptionKind {
+    /// Checks that `text` is a valid value of this kind.
     fn check(self, text: &str) -> Result<(), InvalidOption> {
         match self {
             Self::Choice(choices) if choices.contains(&text) => Ok(()),
@@ -130,7 +141,11 @@ impl ProtocolOptionKind {
                 let amounts = split_list(text).map(parse_amount).collect::<Result<Vec<_>, _>>()?;
                 let names: Vec<_> = amounts.iter().map(|(name, _)| *name).collect();
                 check_parts(&names, min, max)?;
-                amounts.iter().try_for_each(|(_, amount)| check_range(*amount, 1, max_amount))
+
+                for (_, amount) in amounts {
+                    check_range(amount, 1, max_amount)?;
+                }
+                Ok(())
             }
         }
     }
@@ -141,25 +156,28 @@ fn split_list(text: &str) -> impl Iterator<Item = &str> {
 }
 
 fn parse_number(text: &str) -> Result<u64, InvalidOption> {
-    text.parse().map_err(|_cause: std::num::ParseIntError| InvalidOption::NotInteger)
+    text.parse::<u64>().map_err(|_| InvalidOption::NotInteger)
 }
 
 fn check_range(number: u64, min: u64, max: u64) -> Result<(), InvalidOption> {
     if (min..=max).contains(&number) { Ok(()) } else { Err(InvalidOption::OutOfRange { min, max }) }
 }
 
+/// Parses `name=amount`.
 fn parse_amount(part: &str) -> Result<(&str, u64), InvalidOption> {
     let (name, amount) = part.split_once('=').ok_or(InvalidOption::NotAmount)?;
     let name = name.trim();
     if name.is_empty() {
         return Err(InvalidOption::NotAmount);
     }
+
     Ok((name, parse_number(amount.trim())?))
 }
 
 /// Maximum length of a list item in bytes.
 const MAX_ITEM_BYTES: usize = 64;
 
+/// Checks that a list has `min` to `max` items, all of them short and different.
 fn check_parts(parts: &[&str], min: usize, max: usize) -> Result<(), InvalidOption> {
     if !(min..=max).contains(&parts.len()) {
         return Err(InvalidOption::ItemCount { min, max });
@@ -167,6 +185,7 @@ fn check_parts(parts: &[&str], min: usize, max: usize) -> Result<(), InvalidOpti
     if parts.iter().any(|part| part.len() > MAX_ITEM_BYTES) {
         return Err(InvalidOption::TooLong { max: MAX_ITEM_BYTES });
     }
+
     let mut sorted = parts.to_vec();
     sorted.sort_unstable();
     if sorted.array_windows().any(|[a, b]| a == b) {

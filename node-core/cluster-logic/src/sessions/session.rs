@@ -1,4 +1,9 @@
 //! State of a session: participants, rounds, journal and result.
+//!
+//! A session asks agents, models or people in rounds until its protocol has a result. This file
+//! defines the replicated data, and `engine.rs` changes it. The data is complete enough for any
+//! member to take over as the *steward*, which calls the participants. *Cluster time* is the Raft
+//! clock, which the leader stamps on every log entry.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -54,6 +59,7 @@ pub struct Session {
     pub end: Option<SessionEnd>,
     /// Ratings of participants.
     pub assessed: BTreeMap<Name, SessionFeedback>,
+    /// State of the protocol.
     pub(super) run: Run,
 }
 
@@ -198,14 +204,19 @@ impl Session {
     /// Returns the approximate size in bytes.
     #[must_use]
     pub fn size_estimate(&self) -> usize {
-        let entry_sizes = self.journal.iter().map(|entry| match &entry.event {
-            // Counted three times, because the run and the result may each hold a copy.
-            JournalEvent::Answered { response: answer, .. } => 200 + 3 * answer.len(),
-            JournalEvent::Asked { participants, .. } => 100 + participants.len() * 40,
-            JournalEvent::Failed { .. } | JournalEvent::Replaced { .. } | JournalEvent::Ended => {
-                100
-            }
-        });
-        2_000 + self.plan.subject.len() + self.participants.len() * 300 + entry_sizes.sum::<usize>()
+        let mut bytes = 2_000 + self.plan.subject.len() + self.participants.len() * 300;
+
+        for entry in &self.journal {
+            bytes += match &entry.event {
+                // Counted three times, because the run and the result may each hold a copy.
+                JournalEvent::Answered { response, .. } => 200 + 3 * response.len(),
+                JournalEvent::Asked { participants, .. } => 100 + participants.len() * 40,
+                JournalEvent::Failed { .. }
+                | JournalEvent::Replaced { .. }
+                | JournalEvent::Ended => 100,
+            };
+        }
+
+        bytes
     }
 }

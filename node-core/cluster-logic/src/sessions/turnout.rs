@@ -1,5 +1,5 @@
-//! Answers that a round needs before its protocol may continue: a quorum of the voters, and a person
-//! if people are asked (K8).
+//! Answers that a round needs before its protocol may continue: a quorum of the voters, and a
+//! person if people are asked (K8).
 //!
 //! The voters are all participants except the advisers, whose answers are shown but not counted.
 
@@ -16,7 +16,9 @@ pub(super) enum Turnout {
 }
 
 impl Session {
+    /// Determines whether the current round has enough answers, or can still get them.
     pub(super) fn turnout(&self) -> Turnout {
+        // No number of models and agents makes up for the answer of a person (K8).
         if !self.has_person_in(ParticipantState::Answered) {
             if self.has_person_in(ParticipantState::Awaited) {
                 return Turnout::Pending;
@@ -32,6 +34,7 @@ impl Session {
         if self.answered() >= self.quorum().min(asked) {
             return Turnout::Reached;
         }
+
         if self.awaited_voters().is_empty() {
             return Turnout::Missed(SessionEnd::NoQuorum {
                 have: self.answered(),
@@ -43,13 +46,14 @@ impl Session {
 
     /// Returns the indices of the voters that may still answer in this round.
     pub(super) fn awaited_voters(&self) -> Vec<usize> {
-        let awaited = self.voters().filter(|(_, voter)| voter.state == ParticipantState::Awaited);
-        awaited.map(|(index, _)| index).collect()
+        self.voters()
+            .filter(|(_, voter)| voter.state == ParticipantState::Awaited)
+            .map(|(index, _)| index)
+            .collect()
     }
 
     pub(super) fn has_person_in(&self, state: ParticipantState) -> bool {
-        let mut participants = self.participants.iter();
-        participants.any(|participant| {
+        self.participants.iter().any(|participant| {
             participant.state == state && self.plan.is_person(&participant.agent)
         })
     }

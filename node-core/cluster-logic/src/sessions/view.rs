@@ -1,4 +1,8 @@
 //! API views of sessions.
+//!
+//! The command line and the panel show these types: a row for lists, a detailed view with the
+//! journal, and the description of a protocol for input forms. Times of the cluster's Raft clock
+//! mean nothing to a client, so they are converted to durations.
 
 use std::collections::BTreeMap;
 
@@ -10,7 +14,7 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use crate::sessions::{
-    FailurePolicy, JournalEntry, JournalEvent, ParticipantKind, ParticipantState,
+    FailurePolicy, JournalEntry, JournalEvent, ParticipantKind, ParticipantState, ProtocolOption,
     ProtocolOptionKind, RunTally, Session, SessionEnd, SessionFeedback, SessionPriority,
     TextResult, plan::participant_label, protocol::ProtocolDescription,
 };
@@ -223,10 +227,13 @@ impl Session {
     /// Creates the list row at the cluster time `clock`.
     #[must_use]
     pub fn row(&self, clock: u64) -> SessionRow {
-        let ended_at = self.end.as_ref().and_then(|_| self.journal.last()).map(|entry| entry.clock);
+        // The last entry in the journal of an ended session records the end.
+        let end_entry = if self.end.is_some() { self.journal.last() } else { None };
+        let ended_at = end_entry.map(|entry| entry.clock);
         let until = ended_at.unwrap_or(clock);
         let remaining_nanos =
             if ended_at.is_some() { 0 } else { self.round_deadline.saturating_sub(clock) };
+
         SessionRow {
             id: self.id,
             protocol: self.plan.protocol.clone(),
@@ -258,6 +265,7 @@ impl Session {
                 kind: self.plan.kinds.get(&participant.agent).cloned(),
                 advises: self.run.is_adviser(index),
             });
+
         SessionView {
             row: self.row(clock),
             version: self.version,
@@ -279,6 +287,7 @@ impl Session {
         }
     }
 
+    /// Returns the result if the protocol produced a text; other results do not parse as one.
     fn text_result(&self) -> Option<TextResult> {
         let Some(SessionEnd::Finished { result, .. }) = &self.end else { return None };
         serde_json::from_str(result).ok()
@@ -297,26 +306,34 @@ impl Session {
             text: String::new(),
             participants: Vec::new(),
         };
+
         match &entry.event {
             JournalEvent::Asked { phase, participants } => {
-                (view.kind, view.text, view.participants) =
-                    (NoteKind::Asked, phase.clone(), participants.clone());
+                view.kind = NoteKind::Asked;
+                view.text = phase.clone();
+                view.participants = participants.clone();
             }
-            JournalEvent::Answered { agent, instance, submitted_by, response: answer } => {
-                (view.kind, view.text) = (NoteKind::Answered, answer.clone());
-                (view.agent, view.node) = (Some(agent.clone()), Some(instance.node));
-                (view.epoch, view.submitted_by) = (Some(instance.epoch), Some(*submitted_by));
+            JournalEvent::Answered { agent, instance, submitted_by, response } => {
+                view.kind = NoteKind::Answered;
+                view.agent = Some(agent.clone());
+                view.node = Some(instance.node);
+                view.epoch = Some(instance.epoch);
+                view.submitted_by = Some(*submitted_by);
+                view.text = response.clone();
             }
             JournalEvent::Failed { agent, failure } => {
-                (view.kind, view.agent) = (NoteKind::Failed, Some(agent.clone()));
+                view.kind = NoteKind::Failed;
+                view.agent = Some(agent.clone());
                 view.text = failure.to_string();
             }
             JournalEvent::Replaced { agent, by } => {
-                (view.kind, view.agent) = (NoteKind::Replaced, Some(agent.clone()));
+                view.kind = NoteKind::Replaced;
+                view.agent = Some(agent.clone());
                 view.text = by.to_string();
             }
             JournalEvent::Ended => view.text = self.result_text(),
         }
+
         view
     }
 
@@ -347,32 +364,44 @@ impl Session {
 
 impl From<&ProtocolDescription> for ProtocolView {
     fn from(description: &ProtocolDescription) -> Self {
-        let option = |field: &super::ProtocolOption| {
-            let (kind, choices, unit) = match field.kind {
-                ProtocolOptionKind::Choice(choices) => ("choice", choices, ""),
-                ProtocolOptionKind::Integer { unit, .. } => ("integer", [].as_slice(), unit),
-                ProtocolOptionKind::Texts { .. } => ("texts", [].as_slice(), ""),
-                ProtocolOptionKind::Amounts { .. } => ("amounts", [].as_slice(), ""),
-            };
-            FieldView {
-                name: field.name.to_owned(),
-                description: field.doc.to_owned(),
-                default: field.default.to_owned(),
-                kind: kind.to_owned(),
-                choices: choices.iter().map(|&choice| choice.to_owned()).collect(),
-                unit: unit.to_owned(),
-            }
-        };
+        let (min_participants, max_participants) = description.participant_range;
+
         Self {
             name: description.name.to_owned(),
             version: description.version,
             description: description.doc.to_owned(),
-            min_participants: count(description.participant_range.0),
-            max_participants: count(description.participant_range.1),
+            min_participants: count(min_participants),
+            max_participants: count(max_participants),
             quorum_percent: description.quorum,
-            options: description.options.iter().map(option).collect(),
+            options: description.options.iter().map(field_view).collect(),
             agents_only: description.agents_only,
         }
+    }
+}
+
+fn field_view(option: &ProtocolOption) -> FieldView {
+    let kind = match option.kind {
+        ProtocolOptionKind::Choice(_) => "choice",
+        ProtocolOptionKind::Integer { .. } => "integer",
+        ProtocolOptionKind::Texts { .. } => "texts",
+        ProtocolOptionKind::Amounts { .. } => "amounts",
+    };
+    let choices: &[&str] = match option.kind {
+        ProtocolOptionKind::Choice(choices) => choices,
+        _ => &[],
+    };
+    let unit = match option.kind {
+        ProtocolOptionKind::Integer { unit, .. } => unit,
+        _ => "",
+    };
+
+    FieldView {
+        name: option.name.to_owned(),
+        description: option.doc.to_owned(),
+        default: option.default.to_owned(),
+        kind: kind.to_owned(),
+        choices: choices.iter().map(|&choice| choice.to_owned()).collect(),
+        unit: unit.to_owned(),
     }
 }
 

@@ -1,4 +1,8 @@
 //! Alert rules of users, and their text format.
+//!
+//! Users write their own rules into a setting. The rule `late: agent worker queue > 100 for 30s`
+//! raises the alert `late` once the metric `queue` of the agent `worker` has been above 100 for 30
+//! seconds. This file parses and prints the rules; it does not evaluate them.
 
 use std::{fmt, str::FromStr, time::Duration};
 
@@ -98,8 +102,12 @@ impl MetricRule {
     #[must_use]
     pub fn covers_node(&self, node: NodeId, name: &str) -> bool {
         let RuleSubjects::Nodes(selector) = &self.subjects else { return false };
-        let is_id = || selector.len() >= Self::MIN_ID_LEN && node.to_string().starts_with(selector);
-        selector == "*" || selector == name || is_id()
+        if selector == "*" || selector == name {
+            return true;
+        }
+
+        // Any other selector can only be the beginning of an id.
+        selector.len() >= Self::MIN_ID_LEN && node.to_string().starts_with(selector)
     }
 }
 
@@ -140,45 +148,52 @@ impl FromStr for MetricRules {
     type Err = MetricRuleError;
 
     fn from_str(text: &str) -> Result<Self, MetricRuleError> {
-        let rules = text.split(['\n', ';']).map(str::trim).filter(|rule| !rule.is_empty());
-        let mut parsed_rules = Self::NONE;
-        for rule in rules {
-            let syntax = || MetricRuleError::Syntax { rule: rule.to_owned() };
-            let rule = parse(rule).ok_or_else(syntax)?;
-            if parsed_rules.get(rule.name).is_some() {
+        let mut rules = Self::NONE;
+        for line in text.split(['\n', ';']).map(str::trim).filter(|line| !line.is_empty()) {
+            let Some(rule) = parse(line) else {
+                return Err(MetricRuleError::Syntax { rule: line.to_owned() });
+            };
+            if rules.get(rule.name).is_some() {
                 return Err(MetricRuleError::Repeated { name: rule.name });
             }
-            parsed_rules.0.push(rule);
+            rules.0.push(rule);
         }
-        Ok(parsed_rules)
+
+        Ok(rules)
     }
 }
 
 /// Parses `NAME: agent|node PATTERN METRIC >|< LIMIT for SPAN`.
 fn parse(rule: &str) -> Option<MetricRule> {
-    let [name, kind, pattern, metric, comparison, limit, "for", span] =
-        *rule.split_whitespace().collect::<Vec<_>>()
-    else {
+    let words: Vec<&str> = rule.split_whitespace().collect();
+    let &[name, kind, pattern, metric, comparison, limit, "for", span] = words.as_slice() else {
         return None;
     };
+
+    let name: ShortName = name.strip_suffix(':')?.parse().ok()?;
     let subjects = match kind {
         "agent" if !pattern.contains(',') => RuleSubjects::Agents(pattern.parse().ok()?),
         "node" => RuleSubjects::Nodes(pattern.to_owned()),
         _ => return None,
     };
-    let is_name = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || "_-".contains(c);
-    Some(MetricRule {
-        name: name.strip_suffix(':')?.parse().ok()?,
-        subjects,
-        metric: metric.chars().all(is_name).then(|| metric.to_owned())?,
-        below: match comparison {
-            ">" => false,
-            "<" => true,
-            _ => return None,
-        },
-        limit: limit.replace('_', "").parse().ok().filter(|limit: &f32| limit.is_finite())?,
-        after: parse_span(span)?,
-    })
+
+    // Only the spelling is checked, because a later version of Covey may know more metrics.
+    if !metric.chars().all(|c| matches!(c, 'a'..='z' | '0'..='9' | '_' | '-')) {
+        return None;
+    }
+
+    let below = match comparison {
+        ">" => false,
+        "<" => true,
+        _ => return None,
+    };
+    let limit: f32 = limit.replace('_', "").parse().ok()?;
+    if !limit.is_finite() {
+        return None;
+    }
+
+    let after = parse_span(span)?;
+    Some(MetricRule { name, subjects, metric: metric.to_owned(), below, limit, after })
 }
 
 /// Formats the rules in the syntax of [`FromStr`].
@@ -196,6 +211,7 @@ impl fmt::Display for MetricRule {
             RuleSubjects::Agents(names) => write!(f, "{name}: agent {names}")?,
             RuleSubjects::Nodes(node) => write!(f, "{name}: node {node}")?,
         }
+
         let comparison = if *below { '<' } else { '>' };
         write!(f, " {metric} {comparison} {limit} for {}", write_span(*after))
     }

@@ -1,4 +1,7 @@
 //! Destinations of notifications about alerts, and their text format.
+//!
+//! The setting `alerts.notify` lists the webhooks, ntfy topics and email addresses that receive
+//! alerts. A URL often contains a credential, so events and logs show only its redacted form.
 
 use std::{fmt, str::FromStr};
 
@@ -76,21 +79,29 @@ impl FromStr for AlertTarget {
     type Err = AlertTargetError;
 
     fn from_str(word: &str) -> Result<Self, AlertTargetError> {
-        let target = if let Some(address) = word.strip_prefix("mailto:") {
-            is_mailbox(address).then(|| Self::Mail(address.to_owned()))
-        } else if let Some(url) = word.strip_prefix("ntfy:") {
-            is_url(url).then(|| Self::Ntfy(url.to_owned()))
+        if let Some(address) = word.strip_prefix("mailto:")
+            && is_mailbox(address)
+        {
+            Ok(Self::Mail(address.to_owned()))
+        } else if let Some(url) = word.strip_prefix("ntfy:")
+            && is_url(url)
+        {
+            Ok(Self::Ntfy(url.to_owned()))
+        } else if is_url(word) {
+            Ok(Self::Webhook(word.to_owned()))
         } else {
-            is_url(word).then(|| Self::Webhook(word.to_owned()))
-        };
-        target.ok_or(AlertTargetError)
+            Err(AlertTargetError)
+        }
     }
 }
 
 /// Returns `true` for an absolute URL in printable ASCII, with a host.
 fn is_url(text: &str) -> bool {
-    let rest = ["https://", "http://"].iter().find_map(|scheme| text.strip_prefix(scheme));
-    let has_host = rest.is_some_and(|rest| !rest.is_empty() && !rest.starts_with(['/', '?', '#']));
+    let Some(rest) = text.strip_prefix("https://").or_else(|| text.strip_prefix("http://")) else {
+        return false;
+    };
+
+    let has_host = !rest.is_empty() && !rest.starts_with(['/', '?', '#']);
     has_host && text.bytes().all(|byte| byte.is_ascii_graphic())
 }
 
@@ -104,16 +115,22 @@ fn without_path(url: &str) -> String {
 fn host_of(url: &str) -> &str {
     let (_, rest) = url.split_once("://").unwrap_or_default();
     let authority = rest.split(['/', '?', '#']).next().unwrap_or_default();
+
+    // The authority may begin with `USER:PASSWORD@`.
     authority.rsplit('@').next().unwrap_or_default()
 }
 
 /// Returns `true` for a single email address.
 pub(super) fn is_mailbox(text: &str) -> bool {
-    let parts = text.split_once('@');
-    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"@._+-".contains(&byte);
-    parts.is_some_and(|(user, host)| !user.is_empty() && !host.is_empty() && !host.contains('@'))
-        && !text.starts_with('-')
-        && text.bytes().all(is_allowed)
+    let Some((user, host)) = text.split_once('@') else { return false };
+    if user.is_empty() || user.starts_with('-') {
+        return false;
+    }
+    if host.is_empty() || host.contains('@') {
+        return false;
+    }
+
+    text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"@._+-".contains(&byte))
 }
 
 /// Writes the format that [`FromStr`] reads.

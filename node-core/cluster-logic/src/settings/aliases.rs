@@ -1,4 +1,7 @@
 //! Further names for language models.
+//!
+//! With the setting `models.aliases`, a program that asks for a fixed name such as `gpt-4o` gets a
+//! model that the cluster serves. This file reads and writes the text of that setting.
 
 use std::{collections::BTreeMap, fmt, str::FromStr};
 
@@ -25,22 +28,33 @@ impl FromStr for ModelAliases {
         let mut aliases = BTreeMap::new();
         for entry in text.split(';').filter(|entry| !entry.trim().is_empty()) {
             let (alias, models) = parse_entry(entry).ok_or(SettingProblem::NotModelAliases)?;
-            if aliases.insert(alias, models).is_some() {
+            let is_duplicate = aliases.insert(alias, models).is_some();
+            if is_duplicate {
                 return Err(SettingProblem::NotModelAliases);
             }
         }
+
         Ok(Self(aliases))
     }
 }
 
+/// Parses `ALIAS = MODEL, MODEL, …` into the alias and its models.
 fn parse_entry(entry: &str) -> Option<(String, Vec<String>)> {
-    let parse_name = |text: &str| {
-        let name = text.trim();
-        let is_reserved = |c: char| c.is_control() || matches!(c, '=' | ',');
-        (!name.is_empty() && !name.contains(is_reserved)).then(|| name.to_owned())
-    };
     let (alias, models) = entry.split_once('=')?;
-    Some((parse_name(alias)?, models.split(',').map(parse_name).collect::<Option<_>>()?))
+    let alias = parse_name(alias)?;
+    let models = models.split(',').map(parse_name).collect::<Option<_>>()?;
+
+    Some((alias, models))
+}
+
+/// Parses the name of an alias or a model, which must not contain the separators of an entry.
+fn parse_name(text: &str) -> Option<String> {
+    let name = text.trim();
+    if name.is_empty() || name.contains(['=', ',']) || name.contains(char::is_control) {
+        return None;
+    }
+
+    Some(name.to_owned())
 }
 
 /// Writes the format that [`FromStr`] reads.

@@ -13,7 +13,7 @@ pub enum SettingsCommand {
     Change {
         /// Changes; each setting at most once per target.
         changes: Vec<SettingChange>,
-        /// Version of the settings required for the change.
+        /// If given, the command is rejected unless the settings are still at this version.
         expected: Option<u64>,
     },
     /// Restores an earlier version.
@@ -51,6 +51,7 @@ pub enum SettingTarget {
 pub struct SettingsResponse {
     /// Version of the settings after the command; unchanged if no value changed.
     pub version: u64,
+    /// Number of values that the command changed.
     pub changed: u32,
 }
 

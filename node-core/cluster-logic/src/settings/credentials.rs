@@ -1,8 +1,8 @@
 //! References from settings to the secrets that hold their credentials.
 //!
 //! Every member stores the settings, so a password or the address of a webhook is replaced by
-//! `${KEY/NAME}`. The scope of the secret is the key of the setting: a setting cannot send the
-//! secret of an agent to a server.
+//! `${KEY/NAME}`. The scope of the secret must be the key of the setting, so that nobody can use a
+//! setting to send the secret of an agent to a server.
 
 use covey_types::{Name, secret::SecretName};
 
@@ -27,31 +27,51 @@ pub fn conceal_credentials<E>(
     if key.as_str() == TARGETS_KEY
         && let Ok(targets) = value.parse::<AlertTargets>()
     {
-        let mut words = Vec::new();
-        for target in targets.as_slice() {
-            let url = target.url().filter(|url| has_credential(url) && target.secret().is_none());
-            words.push(match url {
-                Some(url) => target.redacted().replace('…', &reference(&secret_for(url)?)),
-                None => target.to_string(),
-            });
-        }
-        return Ok(words.join(" "));
+        return conceal_targets(&targets, secret_for);
     }
+
     if key.as_str() == MAIL_SERVER_KEY
         && let Ok(server) = value.parse::<MailServer>()
-        && let Some(password) = server.password().filter(|_| server.secret().is_none())
+        && let Some(password) = server.password()
+        && server.secret().is_none()
     {
-        return Ok(server.with_password(&reference(&secret_for(password)?)).to_string());
+        let secret = secret_for(password)?;
+        return Ok(server.with_password(&reference(&secret)).to_string());
     }
+
     Ok(value.to_owned())
+}
+
+/// Writes `targets` with a reference for each URL that still contains a credential.
+fn conceal_targets<E>(
+    targets: &AlertTargets,
+    mut secret_for: impl FnMut(&str) -> Result<SecretName, E>,
+) -> Result<String, E> {
+    let mut words = Vec::new();
+    for target in targets.as_slice() {
+        if let Some(url) = target.url()
+            && has_credential(url)
+            && target.secret().is_none()
+        {
+            // The secret holds the whole URL. The setting keeps the scheme and the host, as in
+            // `https://example.org/${alerts.notify/NAME}`.
+            let secret = secret_for(url)?;
+            words.push(target.redacted().replace('…', &reference(&secret)));
+        } else {
+            words.push(target.to_string());
+        }
+    }
+
+    Ok(words.join(" "))
 }
 
 impl AlertTarget {
     /// Returns the secret that holds the whole URL of this destination, if any.
     #[must_use]
     pub fn secret(&self) -> Option<SecretName> {
-        let (_, rest) = self.url()?.split_once("://")?;
-        referenced(rest.split_once('/')?.1, TARGETS_KEY)
+        let (_scheme, rest) = self.url()?.split_once("://")?;
+        let (_host, path) = rest.split_once('/')?;
+        referenced(path, TARGETS_KEY)
     }
 
     /// Returns this destination with another URL; an email address stays as it is.
@@ -81,7 +101,7 @@ impl MailServer {
 
     fn password(&self) -> Option<&str> {
         let (_, password) = self.url()?.login?;
-        (!password.is_empty()).then_some(password)
+        if password.is_empty() { None } else { Some(password) }
     }
 }
 
@@ -91,6 +111,7 @@ fn has_credential(url: &str) -> bool {
     rest.trim_end_matches('/').contains(['/', '?', '#', '@'])
 }
 
+/// Writes the reference to `secret`: `${KEY/NAME}`.
 fn reference(secret: &SecretName) -> String {
     format!("${{{secret}}}")
 }
@@ -98,9 +119,12 @@ fn reference(secret: &SecretName) -> String {
 /// Parses a reference to a secret with the scope `key`.
 fn referenced(text: &str, key: &str) -> Option<SecretName> {
     let name = text.strip_prefix("${")?.strip_suffix('}')?;
-    SecretName::new(name)
-        .ok()
-        .filter(|_| name.rsplit_once('/').is_some_and(|(scope, _)| scope == key))
+    let (scope, _) = name.rsplit_once('/')?;
+    if scope != key {
+        return None;
+    }
+
+    SecretName::new(name).ok()
 }
 
 #[cfg(test)]

@@ -1,4 +1,8 @@
 //! Value types of settings.
+//!
+//! Settings are entered, stored and replicated as text. The schema gives each setting a
+//! [`SettingKind`], which parses that text into a [`SettingValue`] and checks its range. Writing
+//! the value again yields the normalized text that the cluster stores.
 
 use std::{fmt, time::Duration};
 
@@ -29,6 +33,7 @@ pub enum SettingKind {
         min: u32,
         /// Maximum.
         max: u32,
+        /// Unit that is shown with the number, such as `MiB`; may be empty.
         unit: &'static str,
     },
     /// Duration.
@@ -194,6 +199,7 @@ impl SettingKind {
     /// See [`SettingProblem`].
     pub fn parse(&self, text: &str) -> Result<SettingValue, SettingProblem> {
         let text = text.trim();
+
         // The parse errors below carry no details, so `SettingProblem` loses nothing by dropping
         // them.
         match self {
@@ -203,19 +209,21 @@ impl SettingKind {
                 _ => Err(SettingProblem::NotBoolean),
             },
             Self::Count { min, max, .. } => {
-                let count =
+                let count: u32 =
                     text.replace('_', "").parse().map_err(|_| SettingProblem::NotInteger)?;
-                if (min..=max).contains(&&count) {
-                    return Ok(SettingValue::Count(count));
+                if !(*min..=*max).contains(&count) {
+                    return Err(SettingProblem::out_of_range(min, max));
                 }
-                Err(SettingProblem::out_of_range(min, max))
+
+                Ok(SettingValue::Count(count))
             }
             Self::Duration { min, max, .. } => {
                 let span = parse_span(text).ok_or(SettingProblem::NotDuration)?;
-                if (min..=max).contains(&&span) {
-                    return Ok(SettingValue::Duration(span));
+                if !(*min..=*max).contains(&span) {
+                    return Err(SettingProblem::out_of_range(&write_span(*min), &write_span(*max)));
                 }
-                Err(SettingProblem::out_of_range(&write_span(*min), &write_span(*max)))
+
+                Ok(SettingValue::Duration(span))
             }
             Self::Level { .. } => {
                 let level = Level::ALL.into_iter().find(|level| level.word() == text);
@@ -245,11 +253,12 @@ impl SettingKind {
             Self::Origins { .. } => text.parse().map(SettingValue::Origins),
             Self::ModelAliases { .. } => text.parse().map(SettingValue::ModelAliases),
             Self::Text { max, .. } => {
-                if text.chars().count() <= *max && !text.contains(char::is_control) {
-                    return Ok(SettingValue::Text(text.to_owned()));
+                if text.chars().count() > *max || text.contains(char::is_control) {
+                    let longest = format!("{max} printable characters");
+                    return Err(SettingProblem::out_of_range(&0, &longest));
                 }
-                let longest = format!("{max} printable characters");
-                Err(SettingProblem::out_of_range(&0, &longest))
+
+                Ok(SettingValue::Text(text.to_owned()))
             }
         }
     }

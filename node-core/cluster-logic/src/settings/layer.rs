@@ -1,4 +1,8 @@
 //! Precedence of the values that are set for a node.
+//!
+//! A setting can have a value in several layers. From lowest to highest, these are the default, the
+//! node's settings file, the replicated value for the cluster, the replicated value for this node,
+//! and an override on the running node. The highest layer with a valid value takes effect.
 
 use std::collections::BTreeMap;
 
@@ -9,13 +13,13 @@ use covey_types::{
 };
 
 use crate::settings::{
-    ChangeOrigin, SCHEMA, Setting, SettingScope, SettingTarget, SettingValue, Settings,
-    StoredSetting, Values,
+    SCHEMA, Setting, SettingScope, SettingTarget, SettingValue, Settings, StoredSetting, Values,
 };
 
 /// All sources of a node's settings.
 #[derive(Clone, Copy, Debug)]
 pub struct SettingSources<'a> {
+    /// Node whose settings are resolved.
     pub me: NodeId,
     /// Values from the settings file and the command line.
     pub file: &'a BTreeMap<Name, String>,
@@ -50,49 +54,58 @@ impl SettingSources<'_> {
     /// Returns the effective value of a setting.
     #[must_use]
     pub fn resolve(&self, setting: &Setting) -> Resolved {
-        let default = Resolved {
+        self.layers(setting).pop().unwrap_or_else(|| Resolved {
             value: setting.kind.default(),
             layer: SettingLayer::Default,
             by: None,
             version: None,
-        };
-        self.layers(setting).pop().unwrap_or(default)
+        })
     }
 
     /// Returns the valid values set for this node, in order of precedence; the last takes effect.
     #[must_use]
     pub fn layers(&self, setting: &Setting) -> Vec<Resolved> {
         let key = setting.name();
-        let parse_layer = |layer: SettingLayer, text: &str, origin: Option<&ChangeOrigin>| {
-            let value = setting.kind.parse(text).ok()?;
-            let is_replicated = matches!(layer, SettingLayer::Cluster | SettingLayer::Node);
-            let version = origin.filter(|_| is_replicated).map(|origin| origin.version);
-            Some(Resolved {
-                value,
-                layer,
-                by: origin.map(|origin| (origin.by, origin.at)),
-                version,
-            })
-        };
-        let stored_layer = |layer, entry: Option<&StoredSetting>| {
-            entry.and_then(|entry| parse_layer(layer, &entry.value, Some(&entry.origin)))
-        };
-        let cluster =
-            stored_layer(SettingLayer::Cluster, self.cluster.value(SettingTarget::Cluster, &key));
-        if setting.scope == SettingScope::Cluster {
-            return cluster.into_iter().collect();
+        let mut layers = Vec::new();
+
+        // Some settings must be equal on all nodes. For these, only the cluster's value counts.
+        let may_differ_by_node = setting.scope != SettingScope::Cluster;
+
+        if may_differ_by_node
+            && let Some(text) = self.file.get(&key)
+            && let Ok(value) = setting.kind.parse(text)
+        {
+            layers.push(Resolved { value, layer: SettingLayer::File, by: None, version: None });
         }
-        [
-            self.file.get(&key).and_then(|text| parse_layer(SettingLayer::File, text, None)),
-            cluster,
-            stored_layer(
-                SettingLayer::Node,
-                self.cluster.value(SettingTarget::Node(self.me), &key),
-            ),
-            stored_layer(SettingLayer::Runtime, self.runtime.get(&key)),
-        ]
-        .into_iter()
-        .flatten()
-        .collect()
+
+        if let Some(stored) = self.cluster.value(SettingTarget::Cluster, &key) {
+            layers.extend(parse_stored(setting, SettingLayer::Cluster, stored));
+        }
+
+        if may_differ_by_node {
+            if let Some(stored) = self.cluster.value(SettingTarget::Node(self.me), &key) {
+                layers.extend(parse_stored(setting, SettingLayer::Node, stored));
+            }
+            if let Some(stored) = self.runtime.get(&key) {
+                layers.extend(parse_stored(setting, SettingLayer::Runtime, stored));
+            }
+        }
+
+        layers
     }
+}
+
+/// Parses the value that is stored in `layer`; `None` if it is not valid for `setting`.
+fn parse_stored(
+    setting: &Setting,
+    layer: SettingLayer,
+    stored: &StoredSetting,
+) -> Option<Resolved> {
+    let value = setting.kind.parse(&stored.value).ok()?;
+
+    let origin = stored.origin;
+    let is_replicated = matches!(layer, SettingLayer::Cluster | SettingLayer::Node);
+    let version = if is_replicated { Some(origin.version) } else { None };
+
+    Some(Resolved { value, layer, by: Some((origin.by, origin.at)), version })
 }

@@ -1,4 +1,7 @@
 //! Lists of subnets, and of origins.
+//!
+//! These are the values of the `gateway.*` settings: the further networks that may reach agents,
+//! the trusted reverse proxies, and the web pages that may use the cluster's models.
 
 use std::{fmt, net::IpAddr, str::FromStr};
 
@@ -26,6 +29,7 @@ impl Subnets {
             IpAddr::V6(ip) if ip.is_loopback() => [127, 0, 0, 1].into(),
             IpAddr::V6(_) => return false,
         };
+
         self.0.iter().any(|subnet| subnet.contains(ip))
     }
 }
@@ -41,20 +45,32 @@ impl Origins {
     }
 }
 
+/// Splits a list at commas and spaces.
 fn words(text: &str) -> impl Iterator<Item = &str> {
     text.split([',', ' ']).filter(|word| !word.is_empty())
+}
+
+/// Parses `ADDRESS/PREFIX`, or a single address, which is a subnet with the prefix length 32.
+fn parse_subnet(word: &str) -> Option<NetworkId> {
+    let (ip, prefix) = word.split_once('/').unwrap_or((word, "32"));
+    let prefix: u8 = prefix.parse().ok()?;
+    if prefix > 32 {
+        return None;
+    }
+
+    Some(NetworkId::new(ip.parse().ok()?, prefix, None))
 }
 
 impl FromStr for Subnets {
     type Err = SettingProblem;
 
     fn from_str(text: &str) -> Result<Self, SettingProblem> {
-        let parse = |word: &str| {
-            let (ip, prefix) = word.split_once('/').unwrap_or((word, "32"));
-            let prefix = prefix.parse::<u8>().ok().filter(|prefix| *prefix <= 32)?;
-            Some(NetworkId::new(ip.parse().ok()?, prefix, None))
-        };
-        words(text).map(parse).collect::<Option<_>>().map(Self).ok_or(SettingProblem::NotSubnets)
+        let mut subnets = Vec::new();
+        for word in words(text) {
+            subnets.push(parse_subnet(word).ok_or(SettingProblem::NotSubnets)?);
+        }
+
+        Ok(Self(subnets))
     }
 }
 
@@ -62,15 +78,19 @@ impl FromStr for Origins {
     type Err = SettingProblem;
 
     fn from_str(text: &str) -> Result<Self, SettingProblem> {
-        let parse = |word: &str| is_valid_origin(word).then(|| word.to_owned());
-        words(text).map(parse).collect::<Option<_>>().map(Self).ok_or(SettingProblem::NotOrigins)
+        if !words(text).all(is_valid_origin) {
+            return Err(SettingProblem::NotOrigins);
+        }
+
+        Ok(Self(words(text).map(str::to_owned).collect()))
     }
 }
 
 /// Writes the format that [`FromStr`] reads.
 impl fmt::Display for Subnets {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.0.iter().map(NetworkId::to_string).collect::<Vec<_>>().join(", "))
+        let subnets: Vec<String> = self.0.iter().map(NetworkId::to_string).collect();
+        f.write_str(&subnets.join(", "))
     }
 }
 

@@ -1,4 +1,9 @@
 //! State machine of the replicated settings.
+//!
+//! Every node applies the same commands from the Raft log to its [`Settings`]. A command first
+//! computes all new values aside, so that an error changes nothing (T1), and then records their
+//! difference from the current values as one version. Only the current values are stored in full:
+//! an earlier version is rebuilt by undoing the edits that came after it.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -37,7 +42,7 @@ impl Settings {
     /// Maximum length of a value in bytes, enough for about ten rate limits.
     pub const MAX_LEN: usize = 512;
 
-    /// Applies a command. `origin` is later than that of every earlier command.
+    /// Applies a command. `origin` must be later than the origin of every earlier command.
     ///
     /// # Errors
     ///
@@ -50,6 +55,7 @@ impl Settings {
         if expected.is_some_and(|expected| expected != version) {
             return Err(SettingsError::VersionConflict { version });
         }
+
         let (new_values, kind) = match command {
             SettingsCommand::Change { changes, .. } => {
                 (self.values_after(changes)?, SettingsChangeKind::Changed)
@@ -62,6 +68,7 @@ impl Settings {
         if new_values.len() > Self::CAPACITY {
             return Err(SettingsError::Full { capacity: Self::CAPACITY });
         }
+
         Ok(self.commit_version(origin, kind, &new_values))
     }
 
@@ -103,14 +110,18 @@ impl Settings {
     ///
     /// See [`SettingsError`].
     pub fn check(changes: &[SettingChange]) -> Result<(), SettingsError> {
-        let unknown = changes.iter().find(|change| setting(change.key.as_str()).is_none());
-        if let Some(SettingChange { key, .. }) = unknown {
-            return Err(SettingsError::Unknown { key: key.clone() });
+        for SettingChange { key, .. } in changes {
+            if setting(key.as_str()).is_none() {
+                return Err(SettingsError::Unknown { key: key.clone() });
+            }
         }
+
+        // A dry run on empty settings validates the values as `apply` will.
         Self::default().values_after(changes.to_vec())?;
         changes.iter().try_for_each(check_rule_names)
     }
 
+    /// Returns a copy of the current values, without their origins.
     fn texts(&self) -> ValueTexts {
         self.values.iter().map(|(slot, entry)| (slot.clone(), entry.value.clone())).collect()
     }
@@ -123,38 +134,45 @@ impl Settings {
         if changes.len() > Self::MAX_CHANGES {
             return Err(SettingsError::Full { capacity: Self::MAX_CHANGES });
         }
+
         let mut texts = self.texts();
         let mut seen = BTreeSet::new();
         for SettingChange { key, target, value } in changes {
             if !seen.insert((target, key.clone())) {
                 return Err(SettingsError::Duplicate { key });
             }
-            let Some(value) = value else {
-                texts.remove(&(target, key));
-                continue;
-            };
-            let value = validate_value(&key, target, value)?;
-            texts.insert((target, key), value);
+
+            match value {
+                Some(value) => {
+                    let normalized = validate_value(&key, target, value)?;
+                    texts.insert((target, key), normalized);
+                }
+                None => {
+                    texts.remove(&(target, key));
+                }
+            }
         }
+
         Ok(texts)
     }
 
     /// Returns the values at `version`.
     fn values_at(&self, version: u64) -> Result<ValueTexts, SettingsError> {
+        // The last dropped version can still be rebuilt, because all edits after it are known.
         let is_known = version == self.compacted_version
             || self.versions.iter().any(|entry| entry.origin.version == version);
         if !is_known {
             return Err(SettingsError::UnknownVersion { version });
         }
-        let mut texts = self.texts();
+
         // Undo the newer versions, from the latest backwards.
-        for newer_version in self
-            .versions
-            .iter()
-            .rev()
-            .take_while(|newer_version| newer_version.origin.version > version)
-        {
-            for SettingEdit { target, key, old, .. } in &newer_version.edits {
+        let mut texts = self.texts();
+        for entry in self.versions.iter().rev() {
+            if entry.origin.version <= version {
+                break;
+            }
+
+            for SettingEdit { target, key, old, .. } in &entry.edits {
                 let slot = (*target, key.clone());
                 match old {
                     Some(old) => texts.insert(slot, old.clone()),
@@ -162,9 +180,11 @@ impl Settings {
                 };
             }
         }
+
         Ok(texts)
     }
 
+    /// Replaces the values by `new_values`, and adds a version to the history if any value differs.
     fn commit_version(
         &mut self,
         origin: ChangeOrigin,
@@ -176,6 +196,7 @@ impl Settings {
         if edits.is_empty() {
             return SettingsResponse { version: self.version(), changed };
         }
+
         for SettingEdit { target, key, new, .. } in &edits {
             let slot = (*target, key.clone());
             match new {
@@ -185,18 +206,24 @@ impl Settings {
                 None => self.values.remove(&slot),
             };
         }
+
         self.versions.push_back(SettingsVersion { origin, kind, edits });
         self.prune_history();
+
         SettingsResponse { version: origin.version, changed }
     }
 
     /// Drops the oldest versions until the history is within its limits.
     fn prune_history(&mut self) {
         let mut edits: usize = self.versions.iter().map(|version| version.edits.len()).sum();
-        while self.versions.len() > 1
-            && (self.versions.len() > Self::HISTORY || edits > Self::MAX_EDITS)
-            && let Some(oldest) = self.versions.pop_front()
-        {
+
+        // The latest version always stays, however many edits it has.
+        while self.versions.len() > 1 {
+            if self.versions.len() <= Self::HISTORY && edits <= Self::MAX_EDITS {
+                break;
+            }
+
+            let Some(oldest) = self.versions.pop_front() else { break };
             edits -= oldest.edits.len();
             self.compacted_version = oldest.origin.version;
         }
@@ -209,27 +236,31 @@ fn validate_value(
     target: SettingTarget,
     value: String,
 ) -> Result<String, SettingsError> {
-    let invalid = |value, problem| Err(SettingsError::Invalid { key: key.clone(), value, problem });
     if value.len() > Settings::MAX_LEN {
         let end = value.floor_char_boundary(Settings::MAX_LEN);
         let excerpt = value.get(..end).unwrap_or_default().to_owned();
-        return invalid(excerpt, SettingProblem::TooLong { max: Settings::MAX_LEN });
+        let problem = SettingProblem::TooLong { max: Settings::MAX_LEN };
+        return Err(SettingsError::Invalid { key: key.clone(), value: excerpt, problem });
     }
+
+    // An unknown key comes from a newer version of Covey, and is stored unchecked (T2).
     let Some(setting) = setting(key.as_str()) else { return Ok(value) };
     if setting.scope == SettingScope::Cluster && target != SettingTarget::Cluster {
         return Err(SettingsError::ClusterOnly { key: key.clone() });
     }
+
     match setting.kind.parse(&value) {
-        Ok(value) => Ok(value.to_string()),
-        Err(problem) => invalid(value, problem),
+        Ok(parsed) => Ok(parsed.to_string()),
+        Err(problem) => Err(SettingsError::Invalid { key: key.clone(), value, problem }),
     }
 }
 
 /// Checks the rule names and metrics if `change` sets alert rules. See `MetricRules::check_names`.
 fn check_rule_names(change: &SettingChange) -> Result<(), SettingsError> {
     let SettingChange { key, value: Some(value), .. } = change else { return Ok(()) };
-    let parsed = setting(key.as_str()).and_then(|setting| setting.kind.parse(value).ok());
-    let Some(SettingValue::AlertRules(rules)) = parsed else { return Ok(()) };
+    let Some(setting) = setting(key.as_str()) else { return Ok(()) };
+    let Ok(SettingValue::AlertRules(rules)) = setting.kind.parse(value) else { return Ok(()) };
+
     rules.check_names().map_err(|error| SettingsError::Invalid {
         key: key.clone(),
         value: value.clone(),
@@ -240,10 +271,16 @@ fn check_rule_names(change: &SettingChange) -> Result<(), SettingsError> {
 /// Returns the differences, ordered by target and key.
 fn diff_values(old: &ValueTexts, new: &ValueTexts) -> Vec<SettingEdit> {
     let slots: BTreeSet<&(SettingTarget, Name)> = old.keys().chain(new.keys()).collect();
-    let edit = |slot: &(SettingTarget, Name)| {
-        let old = old.get(slot).cloned();
-        let new = new.get(slot).cloned();
-        (old != new).then(|| SettingEdit { target: slot.0, key: slot.1.clone(), old, new })
-    };
-    slots.into_iter().filter_map(edit).collect()
+
+    let mut edits = Vec::new();
+    for slot in slots {
+        let old_text = old.get(slot).cloned();
+        let new_text = new.get(slot).cloned();
+        if old_text != new_text {
+            let (target, key) = slot.clone();
+            edits.push(SettingEdit { target, key, old: old_text, new: new_text });
+        }
+    }
+
+    edits
 }

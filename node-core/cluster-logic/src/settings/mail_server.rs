@@ -1,4 +1,7 @@
 //! Address of the SMTP server that sends notifications, and its text format.
+//!
+//! This is the value of the setting `alerts.smtp`. The address may contain a password, so events,
+//! logs and `Debug` show only its scheme and host.
 
 use std::{fmt, str::FromStr};
 
@@ -37,32 +40,45 @@ impl MailServer {
     #[must_use]
     pub fn url(&self) -> Option<SmtpUrl<'_>> {
         let (scheme, rest) = self.0.split_once("://")?;
+        let has_implicit_tls = match scheme {
+            "smtps" => true,
+            "smtp" => false,
+            _ => return None,
+        };
+
         let (rest, from) = match rest.rsplit_once("?from=") {
-            Some((rest, from)) => (rest, Some(is_mailbox(from).then_some(from)?)),
+            Some((rest, from)) if is_mailbox(from) => (rest, Some(from)),
+            Some(_) => return None,
             None => (rest, None),
         };
+
         // User names are often email addresses, so the last `@` ends the login.
         let (login, authority) = match rest.rsplit_once('@') {
             Some((login, authority)) => (Some(login.split_once(':')?), authority),
             None => (None, rest),
         };
         let (host, port) = host_and_port(authority)?;
-        let url = SmtpUrl { has_implicit_tls: scheme == "smtps", login, host, port, from };
-        matches!(scheme, "smtp" | "smtps").then_some(url)
+
+        Some(SmtpUrl { has_implicit_tls, login, host, port, from })
     }
 
     /// Returns this server with another password; unchanged if the server has no login.
     #[must_use]
     pub fn with_password(&self, password: &str) -> Self {
         let Some((user, old)) = self.url().and_then(|url| url.login) else { return self.clone() };
-        Self(self.0.replacen(&format!("://{user}:{old}@"), &format!("://{user}:{password}@"), 1))
+
+        let old_login = format!("://{user}:{old}@");
+        let new_login = format!("://{user}:{password}@");
+        Self(self.0.replacen(&old_login, &new_login, 1))
     }
 
     /// Returns the address for events and logs: scheme and host alone.
     #[must_use]
     pub fn redacted(&self) -> String {
         let Some(SmtpUrl { has_implicit_tls, host, .. }) = self.url() else { return String::new() };
-        format!("{}://{host}/…", if has_implicit_tls { "smtps" } else { "smtp" })
+
+        let scheme = if has_implicit_tls { "smtps" } else { "smtp" };
+        format!("{scheme}://{host}/…")
     }
 }
 
@@ -70,9 +86,17 @@ impl FromStr for MailServer {
     type Err = MailServerError;
 
     fn from_str(text: &str) -> Result<Self, MailServerError> {
+        if text.is_empty() {
+            return Ok(Self::NONE);
+        }
+
         let server = Self(text.to_owned());
-        let is_url = server.url().is_some() && text.bytes().all(|byte| byte.is_ascii_graphic());
-        (is_url || text.is_empty()).then_some(server).ok_or(MailServerError)
+        let is_printable = text.bytes().all(|byte| byte.is_ascii_graphic());
+        if !is_printable || server.url().is_none() {
+            return Err(MailServerError);
+        }
+
+        Ok(server)
     }
 }
 

@@ -1,4 +1,4 @@
-//! Patterns that select names.
+//! Patterns that select names, for settings that list agents, such as `monitor.exclude`.
 
 use std::{fmt, str::FromStr};
 
@@ -37,8 +37,14 @@ impl FromStr for Names {
     type Err = NamePatternError;
 
     fn from_str(text: &str) -> Result<Self, NamePatternError> {
-        let words = text.split(',').map(str::trim).filter(|word| !word.is_empty());
-        words.map(str::parse).collect::<Result<_, _>>().map(Self)
+        let mut patterns = Vec::new();
+        for word in text.split(',').map(str::trim) {
+            if !word.is_empty() {
+                patterns.push(word.parse()?);
+            }
+        }
+
+        Ok(Self(patterns))
     }
 }
 
@@ -49,9 +55,14 @@ impl FromStr for NamePattern {
         let Some(prefix) = word.strip_suffix('*') else {
             return Name::new(word).map(Self::Exact).map_err(|_no_name| NamePatternError);
         };
+
         // A prefix is valid if a suffix can complete it to a name.
         let is_valid_prefix = prefix.is_empty() || Name::new(&format!("{prefix}x")).is_ok();
-        is_valid_prefix.then(|| Self::Prefix(prefix.to_owned())).ok_or(NamePatternError)
+        if !is_valid_prefix {
+            return Err(NamePatternError);
+        }
+
+        Ok(Self::Prefix(prefix.to_owned()))
     }
 }
 
@@ -67,6 +78,7 @@ impl fmt::Display for Names {
                 NamePattern::Prefix(prefix) => write!(f, "{prefix}*")?,
             }
         }
+
         Ok(())
     }
 }

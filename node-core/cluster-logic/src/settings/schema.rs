@@ -1,4 +1,9 @@
 //! Schema of all settings.
+//!
+//! One list defines every setting. It yields both [`SCHEMA`], which describes the settings for
+//! validation and display, and [`Values`], the struct from which the rest of the code reads them.
+//! The bounds of an existing key must never change, because all nodes have to validate a value in
+//! the same way (T2).
 
 use std::time::Duration;
 
@@ -48,6 +53,15 @@ pub enum SettingScope {
 }
 
 /// Generates the schema and the typed values from one list.
+///
+/// Each entry has this form:
+///
+/// ```text
+/// field: Type = default, "key" SettingScope
+///     SettingKind { bounds }
+///     SettingTopic "Title"
+///     "Description.";
+/// ```
 macro_rules! schema {
     ($(
         $field:ident: $type:ty = $default:expr, $key:literal $scope:ident
@@ -290,6 +304,7 @@ schema! {
         "Time that a computer must be online and synced before it helps to coordinate.";
 }
 
+/// `NodeSummary::DEFAULT_WEIGHT`, widened to the type of a count.
 const DEFAULT_WEIGHT: u32 = {
     // `From` cannot be called in constants.
     let [weight] = NodeSummary::DEFAULT_WEIGHT.to_be_bytes();
@@ -306,10 +321,12 @@ pub fn setting(key: &str) -> Option<&'static Setting> {
 /// agent can read them.
 #[must_use]
 pub fn public_value(key: &Name, value: String) -> String {
-    match setting(key.as_str()).map(|setting| setting.kind.parse(&value)) {
-        Some(Ok(SettingValue::AlertTargets(targets))) => targets.redacted(),
-        Some(Ok(SettingValue::MailServer(server))) => server.redacted(),
-        Some(_) | None => value,
+    let Some(setting) = setting(key.as_str()) else { return value };
+
+    match setting.kind.parse(&value) {
+        Ok(SettingValue::AlertTargets(targets)) => targets.redacted(),
+        Ok(SettingValue::MailServer(server)) => server.redacted(),
+        _ => value,
     }
 }
 

@@ -1,4 +1,4 @@
-//! Address of an HTTP server.
+//! Address of an HTTP server, such as the OpenTelemetry collector in the setting `traces.endpoint`.
 
 use std::{fmt, str::FromStr};
 
@@ -18,7 +18,7 @@ impl ServerAddress {
     /// Returns scheme, host and port, without a `/` at the end; `None` without a server.
     #[must_use]
     pub fn origin(&self) -> Option<&str> {
-        (!self.0.is_empty()).then_some(self.0.as_str())
+        if self.0.is_empty() { None } else { Some(self.0.as_str()) }
     }
 }
 
@@ -29,27 +29,44 @@ impl FromStr for ServerAddress {
         if text.is_empty() {
             return Ok(Self::NONE);
         }
+
         let origin = text.strip_suffix('/').unwrap_or(text);
         let (scheme, authority) = origin.split_once("://").ok_or(ServerAddressError)?;
         let (_, port) = host_and_port(authority).ok_or(ServerAddressError)?;
-        let is_valid = scheme == "https" || scheme == "http" && port.is_some();
-        is_valid.then(|| Self(origin.to_owned())).ok_or(ServerAddressError)
+
+        match (scheme, port) {
+            ("https", _) | ("http", Some(_)) => Ok(Self(origin.to_owned())),
+            _ => Err(ServerAddressError),
+        }
     }
 }
 
 /// Parses `HOST[:PORT]`. An IPv6 address stands in brackets, and is returned without them.
 pub(super) fn host_and_port(authority: &str) -> Option<(&str, Option<u16>)> {
-    let (host, port) = match authority.rsplit_once(':').filter(|_| !authority.ends_with(']')) {
-        Some((host, port)) => (host, Some(port.parse().ok().filter(|port| *port > 0)?)),
-        None => (authority, None),
+    let (host, port) = match authority.rsplit_once(':') {
+        // In `[::1]`, the last colon belongs to the address and does not introduce a port.
+        Some((host, port)) if !authority.ends_with(']') => (host, Some(port.parse::<u16>().ok()?)),
+        _ => (authority, None),
     };
-    let is_name = |byte: u8| byte.is_ascii_alphanumeric() || b".-_".contains(&byte);
-    let is_ipv6 = |byte: u8| byte.is_ascii_hexdigit() || b":.".contains(&byte);
-    let host = match host.strip_prefix('[').and_then(|host| host.strip_suffix(']')) {
-        Some(address) => address.bytes().all(is_ipv6).then_some(address)?,
-        None => host.bytes().all(is_name).then_some(host)?,
-    };
-    (!host.is_empty()).then_some((host, port))
+    if port == Some(0) {
+        return None;
+    }
+
+    let in_brackets = host.strip_prefix('[').and_then(|rest| rest.strip_suffix(']'));
+    match in_brackets {
+        Some(address) if looks_like_ipv6(address) => Some((address, port)),
+        None if looks_like_host_name(host) => Some((host, port)),
+        _ => None,
+    }
+}
+
+fn looks_like_ipv6(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_hexdigit() || b":.".contains(&byte))
+}
+
+fn looks_like_host_name(text: &str) -> bool {
+    !text.is_empty()
+        && text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b".-_".contains(&byte))
 }
 
 /// Writes the format that [`FromStr`] reads.

@@ -13,15 +13,22 @@ const UNITS: [(&str, u64); 5] =
 pub fn parse_span(text: &str) -> Option<Duration> {
     let digits = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
     let unit = text.get(digits.len()..)?;
-    let (_, ms) = UNITS.iter().find(|(name, _)| *name == unit)?;
-    digits.parse::<u64>().ok()?.checked_mul(*ms).map(Duration::from_millis)
+
+    let count: u64 = digits.parse().ok()?;
+    let (_, unit_ms) = UNITS.iter().find(|(name, _)| *name == unit)?;
+    count.checked_mul(*unit_ms).map(Duration::from_millis)
 }
 
 /// Formats a duration in the largest unit that divides it, to the millisecond.
 #[must_use]
 pub fn write_span(span: Duration) -> String {
     let ms = span.saturating_millis();
-    let divides_evenly = |(_, unit): &&(&str, u64)| ms >= *unit && ms.is_multiple_of(*unit);
-    let (name, unit) = UNITS.iter().find(divides_evenly).unwrap_or(&("ms", 1));
-    format!("{}{name}", ms / unit)
+    for (name, unit_ms) in UNITS {
+        if ms >= unit_ms && ms.is_multiple_of(unit_ms) {
+            return format!("{}{name}", ms / unit_ms);
+        }
+    }
+
+    // Only zero is smaller than every unit.
+    format!("{ms}ms")
 }

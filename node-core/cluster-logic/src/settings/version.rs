@@ -1,4 +1,7 @@
 //! Version history of the settings.
+//!
+//! Each command that changes a value creates a version. The version keeps the old and the new text
+//! of every edited setting, so that a rollback can undo it.
 
 use covey_types::{
     ids::{Name, NodeId},

@@ -1,4 +1,7 @@
 //! API views of the settings.
+//!
+//! The panel and the command line receive settings in these forms, with all values as text. A
+//! *layer* is one source of a value, such as the settings file or the cluster; see `layer.rs`.
 
 use covey_types::{
     event::SettingLayer,
@@ -125,12 +128,12 @@ impl SettingView {
     #[must_use]
     pub fn new(setting: &Setting, sources: SettingSources<'_>) -> Self {
         let resolved = sources.resolve(setting);
-        let layers = sources.layers(setting).into_iter().map(|layer_value| {
-            SettingLayerView::new(
-                &layer_value,
-                (layer_value.layer == SettingLayer::Node).then_some(sources.me),
-            )
-        });
+        let layers = sources
+            .layers(setting)
+            .iter()
+            .map(|value| SettingLayerView::new(value, sources.me))
+            .collect();
+
         Self {
             key: setting.key.to_owned(),
             topic: setting.topic,
@@ -141,7 +144,7 @@ impl SettingView {
             default: setting.kind.default().to_string(),
             value: resolved.value.to_string(),
             layer: resolved.layer,
-            layers: layers.collect(),
+            layers,
             nodes: node_overrides(setting, sources.cluster),
         }
     }
@@ -153,26 +156,42 @@ impl SettingView {
     }
 }
 
+/// Returns the values of `setting` that are replicated for single nodes, whichever nodes these are.
 fn node_overrides(setting: &Setting, replicated: &Settings) -> Vec<SettingLayerView> {
-    let view = |(target, key, entry): (SettingTarget, &Name, &super::StoredSetting)| {
-        let SettingTarget::Node(node) = target else { return None };
-        (key.as_str() == setting.key).then(|| SettingLayerView {
+    let mut overrides = Vec::new();
+    for (target, key, entry) in replicated.values() {
+        let SettingTarget::Node(node) = target else { continue };
+        if key.as_str() != setting.key {
+            continue;
+        }
+
+        overrides.push(SettingLayerView {
             layer: SettingLayer::Node,
             node: Some(node),
             value: entry.value.clone(),
             by: Some(entry.origin.by),
             at: Some(entry.origin.at),
             version: Some(entry.origin.version),
-        })
-    };
-    replicated.values().filter_map(view).collect()
+        });
+    }
+
+    overrides
 }
 
 impl SettingLayerView {
-    fn new(resolved: &Resolved, node: Option<NodeId>) -> Self {
+    /// Creates the view of a value that applies to the node `me`.
+    fn new(resolved: &Resolved, me: NodeId) -> Self {
+        let node = if resolved.layer == SettingLayer::Node { Some(me) } else { None };
         let (by, at) = resolved.by.unzip();
-        let Resolved { layer, version, value, .. } = resolved;
-        Self { layer: *layer, node, value: value.to_string(), by, at, version: *version }
+
+        Self {
+            layer: resolved.layer,
+            node,
+            value: resolved.value.to_string(),
+            by,
+            at,
+            version: resolved.version,
+        }
     }
 }
 
@@ -180,15 +199,14 @@ impl UnknownSettingView {
     /// Returns the keys unknown to this version of Covey.
     #[must_use]
     pub fn all(replicated: &Settings) -> Vec<Self> {
-        let unknown_values =
-            replicated.values().filter(|(_, key, _)| setting(key.as_str()).is_none());
-        unknown_values
-            .map(|(target, key, entry)| Self {
-                key: key.clone(),
-                target,
-                value: entry.value.clone(),
-            })
-            .collect()
+        let mut unknown = Vec::new();
+        for (target, key, entry) in replicated.values() {
+            if setting(key.as_str()).is_none() {
+                unknown.push(Self { key: key.clone(), target, value: entry.value.clone() });
+            }
+        }
+
+        unknown
     }
 }
 

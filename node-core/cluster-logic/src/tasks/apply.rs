@@ -1,4 +1,9 @@
 //! Application of task commands.
+//!
+//! Every node applies the committed commands in log order, which moves each task from queued to
+//! running to ended. The *steward* of a queue is the node that assigns its tasks and reports the
+//! end of each attempt in a *settlement*. Stewards change, and their proposals may arrive late or
+//! twice, so assignments and settlements that no longer fit the state are skipped (W2, W3).
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,34 +45,36 @@ impl Tasks {
         match command {
             TaskCommand::Submit(tasks) => self.submit(context, tasks, bills),
             TaskCommand::Assign { choices, max_in_flight } => {
-                let started_attempts = choices
-                    .into_iter()
-                    .filter(|choice| self.assign(context, choice, max_in_flight));
-                Ok(TaskResponse::AttemptsChanged(saturating_u32(started_attempts.count())))
+                let mut started = 0;
+                for choice in &choices {
+                    if self.assign(context, choice, max_in_flight) {
+                        started += 1;
+                    }
+                }
+                Ok(TaskResponse::AttemptsChanged(started))
             }
             TaskCommand::Settle(settlements) => {
-                let settle = |end| self.apply_settlement(context.clock, end, bills);
-                let ended_attempts = settlements.into_iter().filter_map(settle);
-                Ok(TaskResponse::AttemptsChanged(saturating_u32(ended_attempts.count())))
+                let mut ended = 0;
+                for settlement in settlements {
+                    if self.apply_settlement(context.clock, settlement, bills) {
+                        ended += 1;
+                    }
+                }
+                Ok(TaskResponse::AttemptsChanged(ended))
             }
             TaskCommand::Cancel(ids) => self.cancel(context.clock, ids, bills),
             TaskCommand::Withdraw { tasks, session } => {
-                let is_own_task = |task: &Task| {
-                    task.by == context.by
-                        && session.as_ref().is_none_or(|session_name| {
-                            task.spec.session.as_ref() == Some(session_name)
-                        })
-                };
-                match tasks.iter().find(|id| self.get(**id).is_some_and(|task| !is_own_task(task)))
-                {
-                    Some(task) => Err(TaskError::NotSubmitter { task: *task }),
-                    None => self.cancel(context.clock, tasks, bills),
-                }
+                self.check_submitter(&tasks, context.by, session.as_ref())?;
+                self.cancel(context.clock, tasks, bills)
             }
             TaskCommand::Expire(ids) => {
-                let expired_ids =
-                    ids.into_iter().filter(|id| self.expire(context.clock, *id, bills));
-                Ok(TaskResponse::AttemptsChanged(saturating_u32(expired_ids.count())))
+                let mut expired = 0;
+                for id in ids {
+                    if self.expire(context.clock, id, bills) {
+                        expired += 1;
+                    }
+                }
+                Ok(TaskResponse::AttemptsChanged(expired))
             }
             TaskCommand::SetStrategy { queue, strategy } => self.set_strategy(queue, strategy),
             TaskCommand::MergeOverlay(overlay_tasks) => {
@@ -75,6 +82,26 @@ impl Tasks {
                 Ok(TaskResponse::AttemptsChanged(0))
             }
         }
+    }
+
+    /// Checks that `node` submitted all these tasks, and that it did so in `session` if one is
+    /// given. Unknown ids pass this check.
+    fn check_submitter(
+        &self,
+        ids: &[u64],
+        node: NodeId,
+        session: Option<&Name>,
+    ) -> Result<(), TaskError> {
+        for &id in ids {
+            let Some(task) = self.get(id) else { continue };
+
+            let is_other_session = session.is_some() && task.spec.session.as_ref() != session;
+            if task.by != node || is_other_session {
+                return Err(TaskError::NotSubmitter { task: id });
+            }
+        }
+
+        Ok(())
     }
 
     /// Sets the strategy of a queue, or the default strategy if `queue` is `None`.
@@ -87,45 +114,56 @@ impl Tasks {
             Some(_) => strategy.unwrap_or(self.strategy),
             None => strategy.unwrap_or_default(),
         };
+
+        // Only an auction can set a price, so paid tasks would get no agent under another strategy.
         if new_strategy != StrategyKind::Auction {
             self.check_unpaid(queue.as_ref())?;
         }
+
         match (queue, strategy) {
             (None, _) => self.strategy = new_strategy,
             (Some(queue), None) => {
                 self.queue_strategies.remove(&queue);
             }
             (Some(queue), Some(strategy)) => {
-                if self.queue_strategies.len() >= Self::MAX_QUEUE_STRATEGIES
-                    && !self.queue_strategies.contains_key(&queue)
-                {
+                let is_full = self.queue_strategies.len() >= Self::MAX_QUEUE_STRATEGIES;
+                if is_full && !self.queue_strategies.contains_key(&queue) {
                     return Err(TaskError::TooManyQueues { capacity: Self::MAX_QUEUE_STRATEGIES });
                 }
                 self.queue_strategies.insert(queue, strategy);
             }
         }
+
         Ok(TaskResponse::StrategySet)
     }
 
     /// Returns [`TaskError::PaysByAuction`] if the queue has open tasks that pay. With `None`,
     /// checks all queues that follow the default strategy.
     fn check_unpaid(&self, queue: Option<&Queue>) -> Result<(), TaskError> {
-        let is_affected = |open_queue: &Queue| match queue {
-            Some(queue) => queue == open_queue,
-            None => !self.queue_strategies.contains_key(open_queue),
-        };
-        for (queue, open_tasks) in self.open_queues().filter(|(queue, _)| is_affected(queue)) {
-            let is_paid = |id: &u64| self.get(*id).is_some_and(|task| task.spec.pay.is_some());
-            let tasks = saturating_u32(
-                open_tasks.waiting().chain(open_tasks.running()).filter(is_paid).count(),
-            );
-            if tasks > 0 {
-                return Err(TaskError::PaysByAuction { queue: queue.clone(), tasks });
+        for (open_queue, open_tasks) in self.open_queues() {
+            let is_affected = match queue {
+                Some(queue) => queue == open_queue,
+                None => !self.queue_strategies.contains_key(open_queue),
+            };
+            if !is_affected {
+                continue;
+            }
+
+            let paid_count = open_tasks
+                .ids()
+                .filter_map(|id| self.get(id))
+                .filter(|task| task.spec.pay.is_some())
+                .count();
+            if paid_count > 0 {
+                let tasks = saturating_u32(paid_count);
+                return Err(TaskError::PaysByAuction { queue: open_queue.clone(), tasks });
             }
         }
+
         Ok(())
     }
 
+    /// Accepts all of `tasks`, or none if any check fails.
     fn submit(
         &mut self,
         context: ApplyContext,
@@ -133,29 +171,41 @@ impl Tasks {
         bills: &mut Vec<TaskBill>,
     ) -> Result<TaskResponse, TaskError> {
         self.check(&tasks)?;
-        let is_foreign = |queue: &Queue| queue.job().is_some_and(|job| !job.is_from(context.by));
-        if tasks.iter().any(|task| is_foreign(&task.queue)) {
-            return Err(TaskError::InvalidField { field: "capabilities".to_owned() });
+
+        // The queue of a job names its submitter, which decides where the job may run. A node must
+        // not submit jobs in the name of another node.
+        for task in &tasks {
+            if task.queue.job().is_some_and(|queue| !queue.is_from(context.by)) {
+                return Err(TaskError::InvalidField { field: "capabilities".to_owned() });
+            }
         }
-        let ids: Vec<u64> =
-            tasks.into_iter().map(|task| self.accept(context, task, bills)).collect();
+
+        let mut ids = Vec::with_capacity(tasks.len());
+        for task in tasks {
+            ids.push(self.accept(context, task, bills));
+        }
+
         Ok(TaskResponse::submitted(&ids))
     }
 
+    /// Checks that a submission is valid, and that it fits beside the open tasks (W5).
     pub(super) fn check(&self, tasks: &[NewTask]) -> Result<(), TaskError> {
         if !(1..=Self::MAX_SUBMISSION).contains(&tasks.len()) {
             return Err(TaskError::Count { count: tasks.len(), capacity: Self::MAX_SUBMISSION });
         }
+
         let bytes = tasks.iter().map(NewTask::size).sum();
         if bytes > Self::MAX_ENTRY {
             return Err(TaskError::TooLarge { bytes, capacity: Self::MAX_ENTRY });
         }
+
         if self.open_count() + tasks.len() > Self::MAX_OPEN {
             return Err(TaskError::Full { capacity: Self::MAX_OPEN });
         }
-        if self.bytes.0 + bytes > Self::MAX_BYTES {
+        if self.open_bytes() + bytes > Self::MAX_BYTES {
             return Err(TaskError::OutOfSpace { capacity: Self::MAX_BYTES });
         }
+
         tasks.iter().try_for_each(|task| self.check_one(task))
     }
 
@@ -171,16 +221,21 @@ impl Tasks {
             ("pay", task.pay.as_ref().is_none_or(|pay| !pay.max.is_zero())),
             ("ttl_ms", task.ttl_ms.is_none_or(|ms| (1..=NewTask::MAX_TTL_MS).contains(&ms))),
         ];
-        if let Some((field, _)) = field_checks.iter().find(|(_, is_valid)| !is_valid) {
-            return Err(TaskError::InvalidField { field: (*field).to_owned() });
+        for (field, is_valid) in field_checks {
+            if !is_valid {
+                return Err(TaskError::InvalidField { field: field.to_owned() });
+            }
         }
+
         let strategy = self.strategy(&task.queue);
         if task.pay.is_some() && strategy != StrategyKind::Auction {
             return Err(TaskError::NotByAuction { queue: task.queue.clone(), strategy });
         }
+
         Ok(())
     }
 
+    /// Queues a task that has passed the checks, and returns its new id.
     fn accept(
         &mut self,
         context: ApplyContext,
@@ -189,13 +244,14 @@ impl Tasks {
     ) -> u64 {
         let id = self.next_id();
         self.last = id;
-        bills.extend(new_task.pay.clone().map(|pay| TaskBill::Hold { task: id, pay }));
-        let to_nanos = |ms: u64| ms.saturating_mul(1_000_000);
-        let expires = new_task.ttl_ms.map(|ms| context.clock.saturating_add(to_nanos(ms)));
-        if let Some(expires) = expires {
-            self.expiries.insert((expires, id));
+
+        if let Some(pay) = &new_task.pay {
+            bills.push(TaskBill::Hold { task: id, pay: pay.clone() });
         }
-        let state = TaskState::Queued { not_before: 0, last: None };
+
+        let ttl_nanos = new_task.ttl_ms.map(|ms| ms.saturating_mul(1_000_000));
+        let expires = ttl_nanos.map(|ttl| context.clock.saturating_add(ttl));
+
         let task = Task {
             spec: new_task,
             by: context.by,
@@ -207,13 +263,13 @@ impl Tasks {
             schema_mismatches: 0,
             prefers: None,
             prices: BTreeMap::new(),
-            state: state.clone(),
+            state: TaskState::Queued { not_before: 0, last: None },
             unable: BTreeSet::new(),
             held_until: 0,
         };
-        self.bytes.0 += task.size();
-        self.tasks.insert(id, task);
-        self.add_to_queue(id, state);
+
+        self.insert_open(id, task);
+
         id
     }
 
@@ -224,119 +280,153 @@ impl Tasks {
         choice: &TaskAssignment,
         max_in_flight: u32,
     ) -> bool {
-        let TaskAssignment { task: id, attempt, agent, price } = choice;
-        let Some(task) = self.tasks.get(id) else { return false };
-        let is_ready = matches!(task.state, TaskState::Queued { not_before, .. } if not_before <= context.clock);
-        let is_next_attempt = task.attempt.checked_add(1) == Some(*attempt);
-        let is_unexpired = task.expires.is_none_or(|expires| context.clock < expires);
-        let is_price_valid = match (&task.spec.pay, price) {
-            (Some(pay), Some(price)) => price.amount <= pay.max,
-            (None, None) => true,
-            (Some(_), None) | (None, Some(_)) => false,
-        };
-        let is_full = !task.spec.queue.is_job() && self.record(agent).in_flight >= max_in_flight;
-        let holder = task.lease_holder(context.clock);
-        let is_held = holder.is_some();
-        let is_lease_holder = holder == Some(agent);
-        if !(is_ready && is_next_attempt && is_unexpired && is_price_valid)
-            || is_full
-            || is_held && !is_lease_holder
-        {
+        if !self.is_admissible(choice, context.clock, max_in_flight) {
             return false;
         }
+
+        let TaskAssignment { task: id, attempt, agent, price } = choice;
         self.remove_from_queue(*id, context.clock);
+
         if let Some(task) = self.tasks.get_mut(id) {
-            (task.attempt, task.held_until) = (*attempt, 0);
-            // The holder of the lease has returned in time, so its previous attempt no longer
+            // If the holder of the lease has returned in time, its previous attempt no longer
             // counts as failed.
-            task.failures = task.failures.saturating_sub(is_lease_holder.into());
-            task.prices.extend(price.map(|price| (*attempt, price)));
+            if task.lease_holder(context.clock) == Some(agent) {
+                task.failures = task.failures.saturating_sub(1);
+            }
+
+            task.attempt = *attempt;
+            task.held_until = 0;
+            if let Some(price) = price {
+                task.prices.insert(*attempt, *price);
+            }
         }
+
         self.record_mut(agent).record_assignment(context.clock);
         self.add_to_queue(*id, TaskState::Running { agent: agent.clone(), since: context.clock });
         true
     }
 
-    /// Applies the reported end of an attempt; returns `None` if the report is outdated or a
+    /// Returns `true` if an assignment fits the state at `clock`. The steward has made its choice
+    /// from an earlier state, and other commands may have been committed since.
+    fn is_admissible(&self, choice: &TaskAssignment, clock: u64, max_in_flight: u32) -> bool {
+        let Some(task) = self.get(choice.task) else { return false };
+        let TaskState::Queued { not_before, .. } = task.state else { return false };
+
+        let is_expired = task.expires.is_some_and(|expires| expires <= clock);
+        if clock < not_before || is_expired {
+            return false;
+        }
+
+        // A repeated or outdated proposal names an attempt that has already started.
+        if task.attempt.checked_add(1) != Some(choice.attempt) {
+            return false;
+        }
+
+        // A lost node may still run the task under its lease, so no other node may start it (W3).
+        if task.lease_holder(clock).is_some_and(|holder| *holder != choice.agent) {
+            return false;
+        }
+
+        // This limit is for agents (W4). The jobs of a node are limited by its CPUs instead.
+        if !task.spec.queue.is_job() && self.record(&choice.agent).in_flight >= max_in_flight {
+            return false;
+        }
+
+        match (&task.spec.pay, choice.price) {
+            (Some(pay), Some(price)) => price.amount <= pay.max,
+            (None, None) => true,
+            _ => false,
+        }
+    }
+
+    /// Applies the reported end of an attempt; returns `false` if the report is outdated or a
     /// duplicate.
     fn apply_settlement(
         &mut self,
         clock: u64,
-        Settlement { task: id, attempt, agent, end }: Settlement,
+        settlement: Settlement,
         bills: &mut Vec<TaskBill>,
-    ) -> Option<()> {
-        let task = self.tasks.get(&id).filter(|task| !task.is_over())?;
-        let since = match &task.state {
-            TaskState::Running { agent: assignee, since } if *assignee == agent => Some(*since),
-            TaskState::Running { .. } | TaskState::Queued { .. } | TaskState::Ended { .. } => None,
+    ) -> bool {
+        let Settlement { task: id, attempt, agent, end } = settlement;
+        let Some(task) = self.tasks.get_mut(&id) else { return false };
+        if task.is_over() {
+            return false;
+        }
+
+        // A report must be about the running attempt. The exception is a usable result of an
+        // abandoned attempt, which is accepted too because the work was done.
+        let since = task.running_since(attempt, &agent);
+        let is_relevant = match &end {
+            AttemptEnd::Done { .. } if !(1..=task.attempt).contains(&attempt) => false,
+            AttemptEnd::Done { value, .. } if value.size() <= Self::MAX_TEXT => true,
+            _ => since.is_some(),
         };
-        let since = since.filter(|_| task.attempt == attempt);
-        let is_current_attempt = since.is_some();
-        let is_late = matches!(end, AttemptEnd::Late { .. });
-        let is_schema_mismatch = matches!(end, AttemptEnd::SchemaMismatch { .. });
-        let is_unable = matches!(end, AttemptEnd::Unable { .. });
+        if !is_relevant {
+            return false;
+        }
+
         match end {
-            // The result of an abandoned attempt is accepted too, because the work was done.
-            AttemptEnd::Done { value, took_us } if (1..=task.attempt).contains(&attempt) => {
-                if value.size() > Self::MAX_TEXT {
-                    return is_current_attempt
-                        .then(|| self.fail(id, TaskFailure::ResultTooLong, agent, clock, bills));
-                }
+            AttemptEnd::Done { value, took_us } if value.size() <= Self::MAX_TEXT => {
                 self.record_success(&agent, since, clock, took_us);
                 self.pay(id, attempt, bills);
                 self.end(id, TaskEnd::Done { value: Some(value) }, Some(agent), clock, bills);
             }
-            AttemptEnd::Failed { reason } if is_current_attempt => {
+            AttemptEnd::Done { .. } | AttemptEnd::TooLong => {
+                self.fail(id, TaskFailure::ResultTooLong, agent, clock, bills);
+            }
+            AttemptEnd::Failed { reason } => {
                 let failure = TaskFailure::Rejected { reason: shorten(reason) };
                 self.fail(id, failure, agent, clock, bills);
             }
-            AttemptEnd::TooLong if is_current_attempt => {
-                self.fail(id, TaskFailure::ResultTooLong, agent, clock, bills);
+            AttemptEnd::Lost { reason } => {
+                task.prefers = Some(Preference::Other(agent.clone()));
+                self.retry_or_fail(id, reason, agent, clock, bills);
             }
-            AttemptEnd::Lost { reason }
-            | AttemptEnd::Late { reason }
-            | AttemptEnd::SchemaMismatch { reason }
-                if is_current_attempt =>
-            {
-                if let Some(task) = self.tasks.get_mut(&id) {
-                    task.schema_mismatches += u32::from(is_schema_mismatch);
-                    if is_late && task.spec.queue.is_leased() {
-                        task.held_until = clock.saturating_add(Task::RUN_HOLD);
-                    }
-                    let preference = if is_late { Preference::Same } else { Preference::Other };
-                    task.prefers = Some(preference(agent.clone()));
+            AttemptEnd::Late { reason } => {
+                // The agent may still be at work, which another agent would repeat.
+                task.prefers = Some(Preference::Same(agent.clone()));
+                if task.spec.queue.is_leased() {
+                    task.held_until = clock.saturating_add(Task::RUN_HOLD);
                 }
                 self.retry_or_fail(id, reason, agent, clock, bills);
             }
-            AttemptEnd::NotStarted { reason } | AttemptEnd::Unable { reason }
-                if is_current_attempt =>
-            {
-                let not_before = clock.saturating_add(Self::BACK_OFF);
-                self.remove_from_queue(id, clock);
-                if let Some(task) = self.tasks.get_mut(&id) {
-                    task.prices.remove(&attempt);
-                    task.unable.extend(is_unable.then(|| agent.clone()));
-                    // An agent that may still handle an earlier attempt stays preferred.
-                    if is_unable || !matches!(task.prefers, Some(Preference::Same(_))) {
-                        task.prefers = Some(Preference::Other(agent));
-                    }
-                }
-                let last_reason = Some(shorten(reason));
-                self.add_to_queue(id, TaskState::Queued { not_before, last: last_reason });
+            AttemptEnd::SchemaMismatch { reason } => {
+                task.schema_mismatches += 1;
+                task.prefers = Some(Preference::Other(agent.clone()));
+                self.retry_or_fail(id, reason, agent, clock, bills);
             }
-            AttemptEnd::Done { .. }
-            | AttemptEnd::TooLong
-            | AttemptEnd::Failed { .. }
-            | AttemptEnd::Lost { .. }
-            | AttemptEnd::Late { .. }
-            | AttemptEnd::SchemaMismatch { .. }
-            | AttemptEnd::NotStarted { .. }
-            | AttemptEnd::Unable { .. } => return None,
+            AttemptEnd::NotStarted { reason } => {
+                // An agent that may still handle an earlier attempt stays preferred.
+                if !matches!(task.prefers, Some(Preference::Same(_))) {
+                    task.prefers = Some(Preference::Other(agent));
+                }
+                self.requeue_unstarted(id, attempt, reason, clock);
+            }
+            AttemptEnd::Unable { reason } => {
+                task.unable.insert(agent.clone());
+                task.prefers = Some(Preference::Other(agent));
+                self.requeue_unstarted(id, attempt, reason, clock);
+            }
         }
-        Some(())
+
+        true
     }
 
-    /// Records a successful attempt; `since` is the clock at its assignment, unless it was abandoned.
+    /// Queues a task again after an attempt that never began, which does not count as a failure.
+    fn requeue_unstarted(&mut self, id: u64, attempt: u32, reason: String, clock: u64) {
+        self.remove_from_queue(id, clock);
+
+        // The attempt cannot deliver a result any more, so its price will never be paid.
+        if let Some(task) = self.tasks.get_mut(&id) {
+            task.prices.remove(&attempt);
+        }
+
+        let not_before = clock.saturating_add(Self::BACK_OFF);
+        self.add_to_queue(id, TaskState::Queued { not_before, last: Some(shorten(reason)) });
+    }
+
+    /// Adds a successful attempt to the statistics of its agent. `since` is the clock at the
+    /// assignment, or `None` if the attempt was abandoned.
     fn record_success(&mut self, agent: &Name, since: Option<u64>, clock: u64, took_us: u64) {
         let record = self.record_mut(agent);
         record.record_latency(clock, took_us);
@@ -350,12 +440,16 @@ impl Tasks {
     fn pay(&mut self, id: u64, attempt: u32, bills: &mut Vec<TaskBill>) {
         let Some(task) = self.tasks.get_mut(&id) else { return };
         task.prices.retain(|priced_attempt, _| *priced_attempt == attempt);
-        let price = task.prices.get(&attempt);
-        let bill = price.map(|price| TaskBill::Pay { task: id, price: *price });
-        let refund = task.spec.pay.as_ref().map(|_| TaskBill::Return { task: id });
-        bills.extend(bill.or(refund));
+
+        if let Some(&price) = task.prices.get(&attempt) {
+            bills.push(TaskBill::Pay { task: id, price });
+        } else if task.spec.pay.is_some() {
+            // Without an agreed price nobody is paid, but the hold must still be released (W6).
+            bills.push(TaskBill::Return { task: id });
+        }
     }
 
+    /// Ends a task as failed, without a further attempt.
     fn fail(
         &mut self,
         id: u64,
@@ -368,13 +462,14 @@ impl Tasks {
         self.end(id, TaskEnd::Failed(failure), Some(agent), clock, bills);
     }
 
-    /// Records a failed attempt.
+    /// Adds a failed attempt to the statistics of its agent.
     fn record_failure(&mut self, id: u64, agent: &Name, clock: u64) {
         let state = self.tasks.get(&id).map(|task| &task.state);
         let since = match state {
             Some(TaskState::Running { since, .. }) => *since,
-            Some(TaskState::Queued { .. } | TaskState::Ended { .. }) | None => clock,
+            _ => clock,
         };
+
         let record = self.record_mut(agent);
         record.failed += 1;
         record.pace.record_failure(since, clock, Self::BACK_OFF);
@@ -393,20 +488,25 @@ impl Tasks {
         task.failures += 1;
         let is_late = matches!(task.prefers, Some(Preference::Same(_)));
         let failures = task.failures;
-        let max_attempts = task.spec.attempts;
-        if failures >= max_attempts {
+
+        if failures >= task.spec.attempts {
             let failure = TaskFailure::OutOfAttempts { failures, last: shorten(reason) };
             self.fail(id, failure, agent, clock, bills);
             return;
         }
+
         self.record_failure(id, &agent, clock);
         self.remove_from_queue(id, clock);
+
+        // The delay doubles with each failure. The exponent is capped so that the shift cannot
+        // overflow.
         let base_back_off = if is_late { Self::LATE_BACK_OFF } else { Self::BACK_OFF };
         let back_off = base_back_off.saturating_mul(1 << (failures - 1).min(32));
         let not_before = clock.saturating_add(back_off.min(Self::MAX_BACK_OFF));
         self.add_to_queue(id, TaskState::Queued { not_before, last: Some(shorten(reason)) });
     }
 
+    /// Cancels those of the tasks `ids` that are still open.
     fn cancel(
         &mut self,
         clock: u64,
@@ -419,27 +519,31 @@ impl Tasks {
         if let Some(task) = ids.iter().find(|id| !self.was_accepted(**id)) {
             return Err(TaskError::UnknownTask { task: *task });
         }
-        let is_open = |id: &u64| self.get(*id).is_some_and(|task| !task.is_over());
-        let open_ids: Vec<u64> = ids.into_iter().filter(is_open).collect();
+
+        let open_ids: Vec<u64> =
+            ids.into_iter().filter(|id| self.open_task(*id).is_some()).collect();
         for id in &open_ids {
             let agent = self.agent_of(*id);
             self.end(*id, TaskEnd::Cancelled, agent, clock, bills);
         }
+
         Ok(TaskResponse::Cancelled(open_ids))
     }
 
     /// Expires the task if its deadline has passed; returns `true` if so.
     fn expire(&mut self, clock: u64, id: u64, bills: &mut Vec<TaskBill>) -> bool {
-        let open_task = self.tasks.get(&id).filter(|task| !task.is_over());
-        let is_due =
-            open_task.and_then(|task| task.expires).is_some_and(|expires| expires <= clock);
-        if is_due {
-            let agent = self.agent_of(id);
-            self.end(id, TaskEnd::Expired, agent, clock, bills);
+        let Some(task) = self.open_task(id) else { return false };
+        let Some(expires) = task.expires else { return false };
+        if clock < expires {
+            return false;
         }
-        is_due
+
+        let agent = self.agent_of(id);
+        self.end(id, TaskEnd::Expired, agent, clock, bills);
+        true
     }
 
+    /// Returns the agent that runs a task, or that ran it when it ended.
     fn agent_of(&self, id: u64) -> Option<Name> {
         match &self.tasks.get(&id)?.state {
             TaskState::Running { agent, .. } => Some(agent.clone()),

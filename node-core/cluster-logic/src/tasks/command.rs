@@ -1,4 +1,8 @@
 //! Commands of tasks and their responses.
+//!
+//! These commands are the entries of the Raft log that change [`Tasks`]. Users and agents submit
+//! and cancel tasks. The *steward* of a queue, the node that currently dispatches it, proposes
+//! assignments and expiries, and reports the end of each attempt as a [`Settlement`].
 
 use covey_types::{
     credits::Credits,
@@ -150,6 +154,7 @@ impl AttemptEnd {
 /// Maximum length of a reason, in bytes: a few lines.
 const MAX_REASON_LEN: usize = 512;
 
+/// Cuts a reason down to `MAX_REASON_LEN` bytes, without splitting a character.
 pub(super) fn shorten(mut reason: String) -> String {
     reason.truncate(reason.floor_char_boundary(MAX_REASON_LEN));
     reason
@@ -176,12 +181,14 @@ impl TaskResponse {
         let mut id_ranges: Vec<(u64, u32)> = Vec::new();
         for id in ids {
             match id_ranges.last_mut() {
+                // An id that directly follows the last range extends it.
                 Some((first, count)) if first.saturating_add(u64::from(*count)) == *id => {
                     *count += 1;
                 }
-                Some(_) | None => id_ranges.push((*id, 1)),
+                _ => id_ranges.push((*id, 1)),
             }
         }
+
         Self::Submitted(id_ranges)
     }
 

@@ -37,21 +37,21 @@ impl Task {
     #[must_use]
     pub fn failure(&self) -> Option<Excerpt> {
         let TaskState::Ended { ending, .. } = &self.state else { return None };
-        match ending {
+
+        let reason = match ending {
+            // A job is done whenever its program has ended, so the exit tells whether it succeeded.
             TaskEnd::Done { .. } => match self.exit()? {
-                JobExit::Code(0) => None,
-                JobExit::Code(code) => Some(Excerpt::new(&format!("exit code {code}"))),
-                JobExit::Signal(signal) => Some(Excerpt::new(&format!("signal {signal}"))),
-                JobExit::OverMemory(mib) => {
-                    Some(Excerpt::new(&format!("more than {mib} MiB of memory")))
-                }
-                JobExit::Timeout(ms) => {
-                    Some(Excerpt::new(&format!("timeout of {:?}", Duration::from_millis(ms))))
-                }
+                JobExit::Code(0) => return None,
+                JobExit::Code(code) => format!("exit code {code}"),
+                JobExit::Signal(signal) => format!("signal {signal}"),
+                JobExit::OverMemory(mib) => format!("more than {mib} MiB of memory"),
+                JobExit::Timeout(ms) => format!("timeout of {:?}", Duration::from_millis(ms)),
             },
-            TaskEnd::Failed(failure) => Some(Excerpt::new(&failure.to_string())),
-            TaskEnd::Expired => Some(Excerpt::new("expired")),
-            TaskEnd::Cancelled => Some(Excerpt::new("cancelled")),
-        }
+            TaskEnd::Failed(failure) => failure.to_string(),
+            TaskEnd::Expired => "expired".to_owned(),
+            TaskEnd::Cancelled => "cancelled".to_owned(),
+        };
+
+        Some(Excerpt::new(&reason))
     }
 }

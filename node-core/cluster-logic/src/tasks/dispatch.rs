@@ -1,5 +1,9 @@
 //! Task dispatch by the steward of a queue: selection of agents, and the requests to them.
 //!
+//! The *steward* is the one node that currently acts for a queue. It runs [`Dispatcher::round`] and
+//! carries out the result: it proposes the chosen assignments to the Raft log, and calls the agents
+//! whose assignments have been committed.
+//!
 //! The dispatcher holds no authoritative state: all decisions follow from the tasks in the Raft
 //! log, the available agents and the running requests of this node, so a successor reaches the same
 //! decisions.
@@ -63,6 +67,7 @@ pub struct DispatchRound {
     pub calls: Vec<TaskCall>,
     /// Tasks whose requests are obsolete.
     pub dropped: Vec<u64>,
+    /// Assignments to propose.
     pub choices: Vec<TaskAssignment>,
     /// Expired tasks to propose.
     pub expired: Vec<u64>,
@@ -70,6 +75,23 @@ pub struct DispatchRound {
     pub next_round_at: Option<u64>,
     /// Reasons why tasks of a queue get no agent.
     pub stuck: BTreeMap<Queue, NoCandidate>,
+}
+
+impl DispatchRound {
+    /// Makes the next round due at `clock`, unless it is due earlier already.
+    fn schedule_next_round(&mut self, clock: u64) {
+        if self.next_round_at.is_none_or(|due| clock < due) {
+            self.next_round_at = Some(clock);
+        }
+    }
+}
+
+/// Agent that was selected for a task.
+#[derive(Debug)]
+pub(super) struct Selection {
+    agent: Name,
+    /// Price of the attempt; `None` if the task does not pay.
+    price: Option<Credits>,
 }
 
 /// Dispatcher for the queues of one steward.
@@ -97,7 +119,8 @@ impl Dispatcher {
         }
     }
 
-    /// Sets the reservations in force: the jobs of a holder fill the reserved computer first.
+    /// Sets the reservations in force. The jobs of a user who has reserved a computer go to that
+    /// computer first.
     pub fn set_reservations(&mut self, active: Vec<ActiveReservation>) {
         self.reservations = active;
     }
@@ -114,12 +137,15 @@ impl Dispatcher {
         let mut round = DispatchRound::default();
         self.drop_ended(tasks, &mut round);
         self.pools.retain(|queue, _| candidates.contains_key(queue));
+
+        // Each steward watches only the deadlines in its own queues.
         let is_in_own_queue =
             |id: &u64| tasks.get(*id).is_some_and(|task| candidates.contains_key(&task.spec.queue));
         round.expired =
             tasks.expired(clock).filter(is_in_own_queue).take(Tasks::MAX_SUBMISSION).collect();
         round.next_round_at =
             tasks.expiries().find(|(_, id)| is_in_own_queue(id)).map(|(at, _)| at);
+
         for (queue, agents) in candidates {
             let candidates_by_name =
                 agents.iter().map(|candidate| (&candidate.agent, candidate)).collect();
@@ -127,6 +153,7 @@ impl Dispatcher {
             self.refresh_pool(tasks, clock, queue, &candidates_by_name, limits);
             self.assign_waiting(tasks, clock, queue, &candidates_by_name, &mut round);
         }
+
         round
     }
 
@@ -142,7 +169,8 @@ impl Dispatcher {
         self.pools.get(queue)
     }
 
-    /// Drops attempts that are over.
+    /// Forgets the attempts that no longer run according to the log, and lists their requests as
+    /// obsolete.
     fn drop_ended(&mut self, tasks: &Tasks, round: &mut DispatchRound) {
         self.attempts_in_progress.retain(|id, attempt| {
             let is_running = tasks.get(*id).is_some_and(|task| {
@@ -158,15 +186,18 @@ impl Dispatcher {
     /// Starts the requests for committed assignments, whichever steward made them. Queues of jobs
     /// are skipped, because each node picks up its own jobs.
     fn start_assigned(&mut self, tasks: &Tasks, queue: &Queue, round: &mut DispatchRound) {
-        let Some(open_tasks) = tasks.open_tasks_of(queue).filter(|_| !queue.is_job()) else {
+        if queue.is_job() {
             return;
-        };
+        }
+        let Some(open_tasks) = tasks.open_tasks_of(queue) else { return };
+
         for id in open_tasks.running() {
             let Some(task) = tasks.get(id) else { continue };
             let TaskState::Running { agent, .. } = &task.state else { continue };
             if self.attempts_in_progress.contains_key(&id) {
                 continue;
             }
+
             self.attempts_in_progress.insert(id, task.attempt);
             round.calls.extend(task_call(id, task, agent));
         }
@@ -186,13 +217,15 @@ impl Dispatcher {
         let pool = self.pools.entry(queue.clone()).or_insert_with(|| Pool::new(kind, limits));
         pool.set_rules(kind, limits);
         pool.retain(|name| candidates_by_name.contains_key(name));
+
         let other_class_jobs = tasks.jobs_of_other_classes(queue);
         for candidate in candidates_by_name.values() {
-            let other_jobs = other_class_jobs.get(&candidate.agent);
-            let worker = worker(tasks, clock, candidate).with_extra_room(other_jobs);
-            // Jobs of another class may keep all CPUs busy for hours.
-            let worker =
-                if other_jobs.is_some() { worker.within_cpu_limit(limits) } else { worker };
+            let mut worker = worker(tasks, clock, candidate);
+            if let Some(&other_jobs) = other_class_jobs.get(&candidate.agent) {
+                // Jobs of another class may keep all CPUs busy for hours. Neither their number nor
+                // their load may keep the jobs of this queue off the node.
+                worker = worker.with_extra_room(other_jobs).within_cpu_limit(limits);
+            }
             pool.set(&candidate.agent, worker);
         }
     }
@@ -208,12 +241,16 @@ impl Dispatcher {
     ) {
         let Some(open_tasks) = tasks.open_tasks_of(queue) else { return };
         let Some(pool) = self.pools.get_mut(queue) else { return };
+
         for id in open_tasks.waiting() {
             if round.choices.len() >= Self::MAX_CHOICES {
                 return;
             }
+
             let Some(task) = tasks.get(id) else { continue };
             let TaskState::Queued { not_before, .. } = task.state else { continue };
+
+            // If the node with the task's lease is gone, the task waits until that lease is over.
             let is_held = task
                 .lease_holder(clock)
                 .is_some_and(|agent| !candidates_by_name.contains_key(agent));
@@ -224,33 +261,36 @@ impl Dispatcher {
                 if is_held {
                     round.stuck.entry(queue.clone()).or_insert(NoCandidate::NoSuitableAgent);
                 }
-                round.next_round_at =
-                    Some(round.next_round_at.map_or(not_before, |at| at.min(not_before)));
+                round.schedule_next_round(not_before);
                 continue;
             }
 
             let selection = match select_reserved(pool, &self.reservations, task) {
-                Some(computer) => Ok((computer, None)),
+                Some(computer) => Ok(Selection { agent: computer, price: None }),
                 None => select_agent(pool, &mut self.random, task),
             };
             match selection {
-                Ok((agent, amount)) => {
+                Ok(Selection { agent, price }) => {
                     let attempt = task.attempt.saturating_add(1);
-                    let node = candidates_by_name.get(&agent).map(|candidate| candidate.node);
-                    let price = node.zip(amount).map(|(to, amount)| Price { to, amount });
+                    let price = match (candidates_by_name.get(&agent), price) {
+                        (Some(candidate), Some(amount)) => {
+                            Some(Price { to: candidate.node, amount })
+                        }
+                        _ => None,
+                    };
                     round.choices.push(TaskAssignment { task: id, attempt, agent, price });
                 }
-                // This error is specific to the task: a later task may pay more, or have no
-                // preference. Selection therefore continues.
-                Err(error)
-                    if task.prefers.is_some()
-                        || matches!(error, NoCandidate::TooExpensive { .. }) =>
-                {
-                    round.stuck.entry(queue.clone()).or_insert(error);
-                }
                 Err(error) => {
-                    round.stuck.insert(queue.clone(), error);
-                    return;
+                    // A later task may pay more, or have no preference. After any other error, the
+                    // rest of the queue waits too.
+                    let is_specific_to_task =
+                        task.prefers.is_some() || matches!(error, NoCandidate::TooExpensive { .. });
+                    if !is_specific_to_task {
+                        round.stuck.insert(queue.clone(), error);
+                        return;
+                    }
+
+                    round.stuck.entry(queue.clone()).or_insert(error);
                 }
             }
         }
@@ -262,10 +302,17 @@ fn select_reserved(pool: &mut Pool, active: &[ActiveReservation], task: &Task) -
     if task.prefers.is_some() || task.spec.pay.is_some() {
         return None;
     }
-    held_computers(active, &task.spec.queue)
-        .map(|(computer, _)| Name::from_node_id(computer))
-        .filter(|computer| !task.unable.contains(computer))
-        .find_map(|computer| pool.assign_if_free(&computer))
+
+    for held in held_computers(active, &task.spec.queue) {
+        let computer = Name::from_node_id(held.node);
+        if !task.unable.contains(&computer)
+            && let Some(assignee) = pool.assign_if_free(&computer)
+        {
+            return Some(assignee);
+        }
+    }
+
+    None
 }
 
 /// Selects an agent, and the price if the task pays.
@@ -273,37 +320,51 @@ pub(super) fn select_agent(
     pool: &mut Pool,
     random: &mut RandomSource,
     task: &Task,
-) -> Result<(Name, Option<Credits>), NoCandidate> {
-    let agent_to_avoid = match &task.prefers {
-        Some(Preference::Same(agent)) => match pool.assign_to(agent) {
-            Some(result) => return result.map(|agent| (agent, task.last_price())),
-            None => None,
-        },
-        Some(Preference::Other(agent)) => Some(agent),
-        None => None,
-    };
-    if let Some(agent) = holder_of_files(task).and_then(|node| pool.assign_if_equally_free(&node)) {
-        return Ok((agent, None));
+) -> Result<Selection, NoCandidate> {
+    // An agent that may still be handling the task gets it again, as long as it is in the pool.
+    if let Some(Preference::Same(agent)) = &task.prefers
+        && let Some(assigned) = pool.assign_to(agent)
+    {
+        return Ok(Selection { agent: assigned?, price: task.last_price() });
     }
+
+    // A job that runs where its files are needs no transfer.
+    if let Some(node) = holder_of_files(task)
+        && let Some(agent) = pool.assign_if_equally_free(&node)
+    {
+        return Ok(Selection { agent, price: None });
+    }
+
+    let agent_to_avoid = match &task.prefers {
+        Some(Preference::Other(agent)) => Some(agent),
+        _ => None,
+    };
     pool.choose_excluding(&task.unable, agent_to_avoid, |pool| select_any_agent(pool, random, task))
 }
 
 /// Returns the node that has the files of a job before its first attempt. That is the submitter,
 /// which also gets the files of the earlier steps of a workflow.
 fn holder_of_files(task: &Task) -> Option<Name> {
-    let is_first_choice = task.attempt == 0 && task.spec.pay.is_none();
-    (is_first_choice && task.spec.job_inputs().next().is_some())
-        .then(|| Name::from_node_id(task.by))
+    if task.attempt > 0 || task.spec.pay.is_some() {
+        return None;
+    }
+
+    let needs_files = task.spec.job_inputs().next().is_some();
+    if needs_files { Some(Name::from_node_id(task.by)) } else { None }
 }
 
+/// Leaves the choice to the strategy of the pool, which holds an auction if the task pays.
 fn select_any_agent(
     pool: &mut Pool,
     random: &mut RandomSource,
     task: &Task,
-) -> Result<(Name, Option<Credits>), NoCandidate> {
+) -> Result<Selection, NoCandidate> {
     match &task.spec.pay {
-        Some(pay) => pool.award(pay.max).map(|(agent, price)| (agent, Some(price))),
-        None => Ok((pool.choose(random)?, None)),
+        Some(pay) => {
+            let (agent, price) = pool.award(pay.max)?;
+            Ok(Selection { agent, price: Some(price) })
+        }
+        None => Ok(Selection { agent: pool.choose(random)?, price: None }),
     }
 }
 
@@ -314,8 +375,10 @@ pub fn worker(tasks: &Tasks, clock: u64, candidate: &TaskCandidate) -> AgentWork
     /// agent busy while the Raft group commits, and is short enough that no task waits long behind
     /// others.
     const EXTRA_TASK_HORIZON_US: u64 = 250_000;
+
     let record = tasks.record(&candidate.agent);
     let backlog = record.pace.tasks_within(EXTRA_TASK_HORIZON_US);
+
     AgentWorker {
         in_flight: record.in_flight,
         latency_us: record.latency.map(|latency| latency.value(clock)),
@@ -330,6 +393,7 @@ pub fn worker(tasks: &Tasks, clock: u64, candidate: &TaskCandidate) -> AgentWork
 /// Returns the request for the current attempt; `None` for a job.
 fn task_call(id: u64, task: &Task, agent: &Name) -> Option<TaskCall> {
     let TaskPayload::Call { method, params } = &task.spec.payload else { return None };
+
     Some(TaskCall {
         task: id,
         attempt: task.attempt,

@@ -1,4 +1,7 @@
 //! Latency estimate of an agent.
+//!
+//! The strategies `power_of_two` and `performance` compare agents by this estimate. It is part of
+//! the replicated state, so it uses only integer arithmetic and the Raft clock.
 
 use serde::{Deserialize, Serialize};
 
@@ -19,8 +22,7 @@ impl PeakEwma {
     /// Half-life of the old value, in nanoseconds: 10 s, as in Finagle.
     const TAU: u64 = 10_000_000_000;
 
-    /// Starts with the latency `latency_us` in microseconds, observed at `at` nanoseconds of the Raft
-    /// clock.
+    /// Starts with the latency `latency_us`, observed at `at` nanoseconds of the Raft clock.
     #[must_use]
     pub fn new(at: u64, latency_us: u64) -> Self {
         Self { us: latency_us.max(1), at }
@@ -33,12 +35,15 @@ impl PeakEwma {
             self.us = latency_us;
         } else {
             // Weighted mean: the old value has the weight τ / (τ + t), the new one t / (τ + t).
-            let decayed_old = self.value(at);
-            let numerator = u128::from(latency_us) * u128::from(at.saturating_sub(self.at));
-            let denominator = u128::from(Self::TAU) + u128::from(at.saturating_sub(self.at));
-            let weighted_new = u64::try_from(numerator / denominator).unwrap_or(u64::MAX);
-            self.us = decayed_old.saturating_add(weighted_new).max(latency_us);
+            let elapsed = u128::from(at.saturating_sub(self.at));
+            let weighted_old = self.value(at);
+            let weighted_new = u128::from(latency_us) * elapsed / (u128::from(Self::TAU) + elapsed);
+            let mean = weighted_old.saturating_add(u64::try_from(weighted_new).unwrap_or(u64::MAX));
+
+            // Both terms are rounded down, which must not take the mean below the smaller value.
+            self.us = mean.max(latency_us);
         }
+
         self.at = self.at.max(at);
     }
 
@@ -47,8 +52,9 @@ impl PeakEwma {
     #[must_use]
     pub fn value(&self, at: u64) -> u64 {
         let elapsed = u128::from(at.saturating_sub(self.at));
-        let decayed_us =
-            u128::from(self.us) * u128::from(Self::TAU) / (u128::from(Self::TAU) + elapsed);
+        let tau = u128::from(Self::TAU);
+        let decayed_us = u128::from(self.us) * tau / (tau + elapsed);
+
         u64::try_from(decayed_us).unwrap_or(u64::MAX).max(1)
     }
 }

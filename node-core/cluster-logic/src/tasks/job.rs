@@ -1,7 +1,8 @@
 //! Jobs as tasks.
 //!
-//! Each node takes the jobs that are assigned to it from the cluster state, and reports their ends
-//! itself.
+//! A job is a command that a node runs. It is queued and assigned like any other task, with the id
+//! of the node in place of the name of an agent. Nobody calls that node: it takes the jobs that are
+//! assigned to it from the cluster state, and reports their ends itself.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,8 +20,8 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{
-    JobClass, JobQueue, NewTask, Queue, QueueError, Task, TaskEnd, TaskPayload, TaskPhase,
-    TaskState, TaskValue, TaskView, Tasks,
+    JobClass, JobQueue, NewTask, OpenTasks, Queue, QueueError, Task, TaskEnd, TaskPayload,
+    TaskPhase, TaskState, TaskValue, TaskView, Tasks,
 };
 
 /// Job.
@@ -66,6 +67,7 @@ impl Task {
         let TaskState::Ended { ending: TaskEnd::Done { value }, .. } = &self.state else {
             return None;
         };
+
         match value.as_ref()? {
             TaskValue::Response(_) => None,
             TaskValue::Job(result) => Some(result),
@@ -118,7 +120,7 @@ impl NewTask {
     /// Returns the timeout of an attempt in milliseconds, unless it is the maximum.
     #[must_use]
     pub fn stated_timeout_ms(&self) -> Option<u64> {
-        Some(self.timeout_ms).filter(|timeout| *timeout < Self::MAX_TIMEOUT_MS)
+        if self.timeout_ms < Self::MAX_TIMEOUT_MS { Some(self.timeout_ms) } else { None }
     }
 
     /// Returns the files that a job needs; none for tasks of agents.
@@ -130,10 +132,12 @@ impl NewTask {
 impl JobView {
     /// Returns the view of a job at `clock`; `None` for other tasks.
     fn new(id: u64, task: &Task, clock: u64) -> Option<Self> {
+        // The timeout was moved from the specification into the task at the submission.
         let timeout_ms = task.spec.stated_timeout_ms();
         let spec = JobSpec { timeout_ms, ..task.spec.payload.job()?.clone() };
         let TaskView { state, agent, by, session, at, elapsed_ms, reason, .. } =
             TaskView::new(id, task, clock);
+
         Some(Self {
             job: id,
             spec,
@@ -153,8 +157,12 @@ impl Tasks {
     /// Returns at most `limit` jobs with ids below `before` at `clock`, the newest first.
     #[must_use]
     pub fn jobs(&self, before: Option<u64>, limit: usize, clock: u64) -> Vec<JobView> {
-        let older_tasks = self.tasks.range(..before.unwrap_or(u64::MAX)).rev();
-        older_tasks.filter_map(|(id, task)| JobView::new(*id, task, clock)).take(limit).collect()
+        self.tasks
+            .range(..before.unwrap_or(u64::MAX))
+            .rev()
+            .filter_map(|(id, task)| JobView::new(*id, task, clock))
+            .take(limit)
+            .collect()
     }
 
     /// Returns a job at `clock`; `None` if it is unknown or was evicted.
@@ -169,44 +177,58 @@ impl Tasks {
         1 + self.get(parent).map_or(0, |job| job.spec.queue.job_level())
     }
 
-    /// Counts for each node the running jobs of other classes than that of `queue`. These jobs
-    /// occupy none of the slots for the jobs of `queue`.
+    /// Counts for each node the running jobs whose class differs from the class of `queue`. These
+    /// jobs occupy none of the slots for the jobs of `queue`.
     pub(super) fn jobs_of_other_classes(&self, queue: &Queue) -> BTreeMap<&Name, u32> {
         let mut counts = BTreeMap::new();
         if !queue.is_job() {
             return counts;
         }
-        let class = queue.job_class();
-        let other_queues = self
-            .open_queues()
-            .filter(|(other_queue, _)| other_queue.is_job() && other_queue.job_class() != class);
-        for id in other_queues.flat_map(|(_, jobs)| jobs.running()) {
-            if let Some(TaskState::Running { agent, .. }) = self.get(id).map(|job| &job.state) {
-                *counts.entry(agent).or_default() += 1;
+
+        for (other_queue, jobs) in self.open_queues() {
+            if !other_queue.is_job() || other_queue.job_class() == queue.job_class() {
+                continue;
+            }
+
+            for id in jobs.running() {
+                if let Some(job) = self.get(id)
+                    && let TaskState::Running { agent, .. } = &job.state
+                {
+                    *counts.entry(agent).or_default() += 1;
+                }
             }
         }
+
         counts
     }
 
     /// Returns the files that the open jobs of the submitter `node` need, each once.
     #[must_use]
     pub fn job_inputs(&self, node: NodeId) -> Vec<ContentId> {
-        let own_queues = self
-            .open_queues()
-            .filter(|(queue, _)| queue.job().is_some_and(|job| job.is_from(node)));
-        let open_ids = own_queues.flat_map(|(_, jobs)| jobs.waiting().chain(jobs.running()));
-        let jobs = open_ids.filter_map(|id| self.get(id));
-        let files: BTreeSet<ContentId> = jobs.flat_map(|job| job.spec.job_inputs()).collect();
+        let mut files = BTreeSet::new();
+        for id in self.open_jobs_from(node).flat_map(OpenTasks::ids) {
+            if let Some(job) = self.get(id) {
+                files.extend(job.spec.job_inputs());
+            }
+        }
+
         files.into_iter().collect()
     }
 
     /// Returns `true` if a job that `submitter` submitted runs on `node`.
     #[must_use]
     pub fn runs_job_of(&self, node: NodeId, submitter: NodeId) -> bool {
+        self.open_jobs_from(submitter)
+            .flat_map(OpenTasks::running)
+            .filter_map(|id| self.get(id))
+            .any(|job| job.runs_on(node))
+    }
+
+    /// Iterates over the open jobs that `submitter` submitted, queue by queue.
+    fn open_jobs_from(&self, submitter: NodeId) -> impl Iterator<Item = &OpenTasks> {
         self.open_queues()
-            .filter(|(queue, _)| queue.job().is_some_and(|job| job.is_from(submitter)))
-            .flat_map(|(_, jobs)| jobs.running())
-            .any(|id| self.get(id).is_some_and(|job| job.runs_on(node)))
+            .filter(move |(queue, _)| queue.job().is_some_and(|job| job.is_from(submitter)))
+            .map(|(_, jobs)| jobs)
     }
 
     /// Returns for each of `jobs` the id of an equal job that has succeeded under the submission
@@ -215,15 +237,19 @@ impl Tasks {
     pub fn successful_jobs(&self, name: &Name, jobs: &[NewTask]) -> Vec<Option<u64>> {
         let mut ids_by_spec = BTreeMap::new();
         for (id, task) in &self.tasks {
-            if task.spec.session.as_ref() == Some(name)
-                && let Some(spec) = task.spec.payload.job()
-                && let Some(result) = task.job_result()
-                && result.exit.is_success()
-                && (result.fetched.is_some() || spec.fetch.is_empty())
-            {
+            if task.spec.session.as_ref() != Some(name) {
+                continue;
+            }
+            let Some(spec) = task.spec.payload.job() else { continue };
+            let Some(result) = task.job_result() else { continue };
+
+            // The tasks are ordered by id, so the latest of several equal jobs remains.
+            let has_requested_files = spec.fetch.is_empty() || result.fetched.is_some();
+            if result.exit.is_success() && has_requested_files {
                 ids_by_spec.insert(spec, *id);
             }
         }
+
         jobs.iter().map(|job| ids_by_spec.get(job.payload.job()?).copied()).collect()
     }
 }

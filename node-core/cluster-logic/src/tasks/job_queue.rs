@@ -1,7 +1,8 @@
 //! Queues of jobs.
 //!
 //! Jobs with equal constraints on their node wait together, so a job without a suitable node holds
-//! back no other job.
+//! back no other job. Like every queue, a queue of jobs has a text form that people read and type.
+//! It consists of *words*, one per constraint, such as `covey-run+from:0123456789abcdef+gpu=yes`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -91,6 +92,8 @@ impl JobQueue {
             isolation: Isolation::from_confinement(spec.confinement.as_ref()),
             secrets: spec.secrets.iter().cloned().collect(),
         };
+
+        // The text form has to stay within the bounds of a queue, so that it can be parsed again.
         checked_words(&queue.words())?;
         Ok(queue)
     }
@@ -111,29 +114,43 @@ impl JobQueue {
     pub(super) fn size(&self) -> usize {
         /// Size without labels: two prefixes, the class and the lengths.
         const FIXED_SIZE: usize = 24;
-        FIXED_SIZE
-            + self.labels.iter().map(|(name, value)| name.len() + value.len() + 2).sum::<usize>()
-            + self.secrets.iter().map(|name| name.as_str().len() + 1).sum::<usize>()
+
+        let labels: usize =
+            self.labels.iter().map(|(name, value)| name.len() + value.len() + 2).sum();
+        let secrets: usize = self.secrets.iter().map(|name| name.as_str().len() + 1).sum();
+        FIXED_SIZE + labels + secrets
     }
 
     /// Returns the sorted words of the queue's text form.
     pub(super) fn words(&self) -> Vec<String> {
         let mut words = vec![Self::WORD.to_owned(), format!("from:{}", hex(&self.submitter.0))];
-        words.extend(match self.class {
-            JobClass::Level(0) => None,
-            JobClass::Map => Some("from:/map".to_owned()),
-            JobClass::Level(level) => Some(format!("from:/{level}")),
-            JobClass::Scheduled(AloneRule::Run) => Some("from:/schedule".to_owned()),
-            JobClass::Scheduled(AloneRule::Wait) => Some("from:/schedule-with-majority".to_owned()),
-        });
-        words.extend(self.node.map(|node| format!("on:{}", hex(&node.0))));
-        words.extend(self.labels.iter().map(|(name, value)| format!("{name}={value}")));
-        words.extend(match self.isolation {
-            Isolation::Unconfined => None,
-            Isolation::SharedPaths => Some(Self::CONFINED_WITH_PATHS.to_owned()),
-            Isolation::Full => Some(Self::CONFINED.to_owned()),
-        });
-        words.extend(self.secrets.iter().map(|name| format!("secret:{name}")));
+
+        match self.class {
+            JobClass::Level(0) => {}
+            JobClass::Level(level) => words.push(format!("from:/{level}")),
+            JobClass::Map => words.push("from:/map".to_owned()),
+            JobClass::Scheduled(AloneRule::Run) => words.push("from:/schedule".to_owned()),
+            JobClass::Scheduled(AloneRule::Wait) => {
+                words.push("from:/schedule-with-majority".to_owned());
+            }
+        }
+
+        match self.isolation {
+            Isolation::Unconfined => {}
+            Isolation::SharedPaths => words.push(Self::CONFINED_WITH_PATHS.to_owned()),
+            Isolation::Full => words.push(Self::CONFINED.to_owned()),
+        }
+
+        if let Some(NodePrefix(prefix)) = &self.node {
+            words.push(format!("on:{}", hex(prefix)));
+        }
+        for (name, value) in &self.labels {
+            words.push(format!("{name}={value}"));
+        }
+        for name in &self.secrets {
+            words.push(format!("secret:{name}"));
+        }
+
         words.sort_unstable();
         words
     }
@@ -151,6 +168,7 @@ impl JobQueue {
         let mut labels = BTreeMap::new();
         let mut isolation = Isolation::Unconfined;
         let mut secrets = BTreeSet::new();
+
         for word in words.iter().filter(|word| **word != Self::WORD) {
             if let Some((name, value)) = word.split_once('=') {
                 labels.insert(name.to_owned(), value.to_owned());
@@ -170,9 +188,12 @@ impl JobQueue {
             } else if let Some(digits) = word.strip_prefix("from:") {
                 submitter = Some(NodePrefix(unhex(digits)?));
             } else {
-                node = Some(NodePrefix(unhex(word.strip_prefix("on:")?)?));
+                // The requested node is the only kind of word that is left.
+                let digits = word.strip_prefix("on:")?;
+                node = Some(NodePrefix(unhex(digits)?));
             }
         }
+
         Some(Self { class, submitter: submitter?, node, labels, isolation, secrets })
     }
 }
@@ -185,8 +206,8 @@ impl Queue {
     pub const JOB_CLASSES: usize = Self::JOB_LEVELS + 2;
 
     /// Returns the index of the class of these jobs, below [`Self::JOB_CLASSES`]. The runs of
-    /// schedules have their own class, so they wait behind no other kind of job. So do the jobs of
-    /// maps, so that no single job waits behind them.
+    /// schedules have their own class, so they wait behind no other kind of job. The jobs of maps
+    /// have their own class too, so that a single job does not wait behind a whole map.
     #[must_use]
     pub fn job_class(&self) -> usize {
         match self.job().map(|jobs| jobs.class) {
@@ -209,7 +230,8 @@ impl Queue {
     /// start again on another node. See [`Task::RUN_LEASE`](super::Task::RUN_LEASE).
     #[must_use]
     pub fn is_leased(&self) -> bool {
-        self.alone_rule().is_some() && self.job().is_some_and(|jobs| jobs.node.is_none())
+        let Some(jobs) = self.job() else { return false };
+        matches!(jobs.class, JobClass::Scheduled(_)) && jobs.node.is_none()
     }
 
     /// Returns the nesting level of the jobs of this queue.

@@ -1,5 +1,9 @@
 //! Tasks of an [overlay](crate::cluster_state::Overlay): how the overlay withholds tasks, and how
 //! its tasks are later entered into the Raft log.
+//!
+//! When one of two nodes is lost, the survivor has no majority and cannot commit anything. It goes
+//! on running jobs in an *overlay*, its private copy of the cluster state. The other node may be
+//! alive and accept tasks too, so the merge has to cope with colliding ids and with another clock.
 
 use std::collections::BTreeMap;
 
@@ -26,9 +30,9 @@ impl OverlayTasks {
     /// Returns `true` if a task was cancelled. Entering such a task requires the operator role.
     #[must_use]
     pub fn cancels(&self) -> bool {
-        let is_cancelled =
-            |task: &Task| matches!(task.state, TaskState::Ended { ending: TaskEnd::Cancelled, .. });
-        self.tasks.values().any(is_cancelled)
+        self.tasks
+            .values()
+            .any(|task| matches!(task.state, TaskState::Ended { ending: TaskEnd::Cancelled, .. }))
     }
 }
 
@@ -36,13 +40,14 @@ impl Task {
     /// Returns `true` if both tasks stem from one submission.
     #[must_use]
     pub fn is_same_submission(&self, other: &Self) -> bool {
-        (self.by, self.at, &self.spec.queue) == (other.by, other.at, &other.spec.queue)
+        self.by == other.by && self.at == other.at && self.spec.queue == other.spec.queue
     }
 
     /// Returns `true` if the task is a job that runs on `node`.
     #[must_use]
     pub fn runs_on(&self, node: NodeId) -> bool {
-        matches!(&self.state, TaskState::Running { agent, .. } if *agent == Name::from_node_id(node))
+        let TaskState::Running { agent, .. } = &self.state else { return false };
+        *agent == Name::from_node_id(node)
     }
 }
 
@@ -67,7 +72,9 @@ impl Tasks {
 
     /// Cancels an unpaid task that has had no result yet.
     pub(crate) fn discard(&mut self, id: u64, clock: u64) {
-        if self.get(id).is_some_and(|task| !task.is_over() && task.spec.pay.is_none()) {
+        if let Some(task) = self.open_task(id)
+            && task.spec.pay.is_none()
+        {
             self.end(id, TaskEnd::Cancelled, None, clock, &mut Vec::new());
         }
     }
@@ -76,55 +83,78 @@ impl Tasks {
     /// and a new one is inserted. Paid tasks are skipped.
     pub(super) fn enter(&mut self, context: ApplyContext, overlay_tasks: OverlayTasks) {
         let OverlayTasks { base, last, clock, tasks } = overlay_tasks;
+
         // The upper bound prevents an overflow of later ids.
         self.last = self.last.max(last.min(u64::MAX / 2));
-        for (id, task) in tasks.into_iter().filter(|(_, task)| task.spec.pay.is_none()) {
-            let last_entered_id =
-                self.last_overlay_ids.get(&context.by).copied().unwrap_or(0).max(base);
+
+        for (id, task) in tasks {
+            if task.spec.pay.is_some() {
+                continue;
+            }
+
             if self.get(id).is_some_and(|existing| existing.is_same_submission(&task)) {
                 self.update_entered(context, id, task);
-            } else if last_entered_id < id && id <= self.last {
-                self.last_overlay_ids.insert(context.by, id);
+                continue;
+            }
+
+            // A node enters its tasks in the order of their ids. A lower id has therefore been in
+            // the log before, even if its task was evicted or renumbered since (A4).
+            let last_entered_id = self.last_overlay_ids.get(&context.by).copied().unwrap_or(0);
+            let is_new = id > base && id > last_entered_id;
+            if !is_new || id > self.last {
+                continue;
+            }
+            self.last_overlay_ids.insert(context.by, id);
+
+            if self.tasks.contains_key(&id) {
                 // The other node has given the same id to a different task, so this task gets a new
                 // id.
-                if self.tasks.contains_key(&id) {
-                    self.last += 1;
-                    self.insert_entered(context, self.last, renumbered(task, clock), clock);
-                } else {
-                    self.insert_entered(context, id, task, clock);
-                }
+                self.last += 1;
+                self.insert_entered(context, self.last, renumbered(task, clock), clock);
+            } else {
+                self.insert_entered(context, id, task, clock);
             }
         }
     }
 
-    /// Inserts a task that is new to the log; `clock` is that of the overlay.
-    fn insert_entered(&mut self, context: ApplyContext, id: u64, task: Task, clock: u64) {
-        let accepted = context.clock.saturating_sub(clock.saturating_sub(task.accepted));
+    /// Inserts a task that is new to the log.
+    fn insert_entered(&mut self, context: ApplyContext, id: u64, task: Task, overlay_clock: u64) {
+        // The times are moved to the clock of the log, so that the task keeps its age and lifetime.
+        let age = overlay_clock.saturating_sub(task.accepted);
+        let accepted = context.clock.saturating_sub(age);
         let lifetime = task.expires.map(|expires| expires.saturating_sub(task.accepted));
         let expires = lifetime.map(|lifetime| accepted.saturating_add(lifetime));
-        self.expiries.extend(expires.map(|expires| (expires, id)));
-        let state = TaskState::Queued { not_before: 0, last: None };
-        let prefers = None;
-        let held_until = 0;
-        let queued_task =
-            Task { accepted, expires, prefers, held_until, state: state.clone(), ..task.clone() };
-        self.bytes.0 += queued_task.size();
-        self.tasks.insert(id, queued_task);
-        self.add_to_queue(id, state);
+
+        // The task begins as queued, and then catches up like a task that the log had already.
+        let queued_task = Task {
+            accepted,
+            expires,
+            prefers: None,
+            held_until: 0,
+            state: TaskState::Queued { not_before: 0, last: None },
+            ..task.clone()
+        };
+        self.insert_open(id, queued_task);
         self.update_entered(context, id, task);
     }
 
     /// Applies the outcome or the running attempt that a task has in the overlay to the open task
     /// in the log.
     fn update_entered(&mut self, context: ApplyContext, id: u64, overlay_task: Task) {
-        let is_open = |task: &&mut Task| !task.is_over() && task.spec.pay.is_none();
-        let Some(task) = self.tasks.get_mut(&id).filter(is_open) else { return };
+        let Some(task) = self.tasks.get_mut(&id) else { return };
+        if task.is_over() || task.spec.pay.is_some() {
+            return;
+        }
+
         let is_taken_over = overlay_task.runs_on(context.by) && !task.runs_on(context.by);
         task.attempt = task.attempt.max(overlay_task.attempt);
+
         if let TaskState::Ended { ending, agent, at } = overlay_task.state {
-            let at = task.accepted.saturating_add(at.saturating_sub(overlay_task.accepted));
-            self.end(id, ending, agent, at, &mut Vec::new());
+            let duration = at.saturating_sub(overlay_task.accepted);
+            let ended_at = task.accepted.saturating_add(duration);
+            self.end(id, ending, agent, ended_at, &mut Vec::new());
         } else if is_taken_over {
+            // The proposing node already runs the job, so the log assigns the job to that node.
             task.held_until = 0;
             let agent = Name::from_node_id(context.by);
             self.remove_from_queue(id, context.clock);
@@ -138,6 +168,7 @@ impl Tasks {
 /// ends a job whose id no longer exists.
 fn renumbered(task: Task, at: u64) -> Task {
     let TaskState::Running { agent, .. } = &task.state else { return task };
+
     let ending = TaskEnd::Failed(TaskFailure::Renumbered);
     let state = TaskState::Ended { ending, agent: Some(agent.clone()), at };
     Task { state, ..task }

@@ -1,4 +1,7 @@
 //! Throughput estimate of an agent.
+//!
+//! The dispatcher uses this estimate to decide how many tasks may wait at an agent, and an auction
+//! uses it to turn a price per second into the price of a task.
 
 use serde::{Deserialize, Serialize};
 
@@ -36,6 +39,7 @@ impl CompletionInterval {
     pub(super) fn record_completion(&mut self, since: u64, clock: u64) {
         self.add_busy_time(since, clock, 0);
         self.done += 1;
+
         if self.done >= Self::DECAY_SAMPLES {
             self.busy_us /= 2;
             self.done /= 2;
@@ -55,9 +59,11 @@ impl CompletionInterval {
         if self.ended == 0 {
             return None;
         }
+
         let mean = u128::from(self.busy_us / u64::from(self.done.max(1)));
         let half_life = u128::from(Self::IDLE_HALF_LIFE);
         let decayed_mean = mean * half_life / (half_life + u128::from(idle));
+
         Some(u64::try_from(decayed_mean).unwrap_or(u64::MAX).max(1))
     }
 
@@ -68,13 +74,18 @@ impl CompletionInterval {
         if self.done < Self::MIN_SAMPLES {
             return 0;
         }
+
         let mean = self.busy_us / u64::from(self.done);
         u32::try_from(span_us / mean.max(1)).unwrap_or(u32::MAX)
     }
 
+    /// Adds the busy time of an attempt that ran from `since` to `clock`, plus `back_off`.
     fn add_busy_time(&mut self, since: u64, clock: u64, back_off: u64) {
-        let elapsed = clock.saturating_sub(since.max(self.ended)).saturating_add(back_off);
+        // The time up to the previous end has been counted already.
+        let busy_since = since.max(self.ended);
+        let elapsed = clock.saturating_sub(busy_since).saturating_add(back_off);
         self.busy_us = self.busy_us.saturating_add(elapsed / 1_000);
+
         // 0 means unmeasured, so an end at clock 0 is stored as 1.
         self.ended = self.ended.max(clock).max(1);
     }

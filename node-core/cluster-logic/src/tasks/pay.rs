@@ -1,5 +1,6 @@
 //! Payment of tasks, and the ledger operations that follow.
 //!
+//! When a paid task is accepted, its maximum price is *held*: set aside until the task ends (W6).
 //! This module knows no accounts: holds, payments and refunds are listed in the order of their
 //! causes, and the ledger executes them in the same log entry.
 
@@ -39,16 +40,20 @@ impl Tasks {
     /// Same as [`Tasks::apply`], for a submission that pays.
     pub fn claims(&self, command: &TaskCommand) -> Result<Vec<Pay>, TaskError> {
         let TaskCommand::Submit(tasks) = command else { return Ok(Vec::new()) };
+
         let claims: Vec<Pay> = tasks.iter().filter_map(|task| task.pay.clone()).collect();
         if !claims.is_empty() {
             self.check(tasks)?;
         }
+
         Ok(claims)
     }
 
     /// Iterates over the open tasks that pay, with the held amount.
     pub fn held_credits(&self) -> impl Iterator<Item = (u64, Credits)> {
-        let open_tasks = self.tasks.iter().filter(|(_, task)| !task.is_over());
-        open_tasks.filter_map(|(id, task)| Some((*id, task.spec.pay.as_ref()?.max)))
+        self.iter().filter_map(|(id, task)| match &task.spec.pay {
+            Some(pay) if !task.is_over() => Some((id, pay.max)),
+            _ => None,
+        })
     }
 }

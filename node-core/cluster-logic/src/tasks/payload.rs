@@ -1,4 +1,8 @@
 //! Work of a task, and its outcome.
+//!
+//! A task is either a call to an agent, or a job: a command that a node runs. Both pass through the
+//! same queues and attempts. Payloads and results are part of the replicated state, so each type
+//! reports its size, which counts towards the bounds of [`Tasks`].
 
 use covey_types::job::{JobResult, JobSpec, binary};
 use serde::{Deserialize, Serialize};
@@ -14,8 +18,8 @@ pub enum TaskPayload {
         /// Parameters as JSON; empty for none, and after the end of the task.
         params: String,
     },
-    /// Command that a node runs. Its timeout is that of the task, so that jobs which differ only in
-    /// their timeouts are equal.
+    /// Command that a node runs. The timeout is stored in the task instead, so that jobs which
+    /// differ only in their timeouts are equal.
     Job(#[serde(with = "binary::spec")] Box<JobSpec>),
 }
 

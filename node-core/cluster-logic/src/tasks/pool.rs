@@ -1,4 +1,8 @@
 //! Selection among the agents that can do the tasks of a queue.
+//!
+//! The dispatcher keeps one [`Pool`] per queue. The pool enforces the load limits, and its strategy
+//! makes the choice: an agent is *offered* to the strategy while it may take another task, and
+//! *withdrawn* while it may not. Strategies know an agent by its [`PoolSlot`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -40,6 +44,7 @@ pub struct Pool {
     kind: StrategyKind,
     strategy: Box<dyn TaskStrategy>,
     limits: LoadLimits,
+    /// Agents by slot; `None` marks a slot that is free for reuse.
     members: Vec<Option<PoolMember>>,
     names: BTreeMap<Name, PoolSlot>,
     /// Number of choices so far.
@@ -78,19 +83,29 @@ impl Pool {
 
     /// Replaces the strategy and the limits.
     pub fn set_rules(&mut self, kind: StrategyKind, limits: LoadLimits) {
-        if (self.kind, self.limits) == (kind, limits) {
+        if self.kind == kind && self.limits == limits {
             return;
         }
+
         self.kind = kind;
         self.limits = limits;
         self.strategy = kind.build();
-        (0..self.members.len()).for_each(|index| self.update_strategy(PoolSlot(index)));
+
+        // The new strategy knows no agents yet.
+        for index in 0..self.members.len() {
+            self.update_strategy(PoolSlot(index));
+        }
     }
 
     /// Adds or updates an agent.
     pub fn set(&mut self, name: &Name, worker: AgentWorker) {
-        let slot = self.names.get(name).copied().unwrap_or_else(|| self.insert_member(name));
-        let Some(Some(member)) = self.members.get_mut(slot.0) else { return };
+        let slot = match self.names.get(name) {
+            Some(slot) => *slot,
+            None => self.insert_member(name),
+        };
+        let Some(member) = self.member_mut(slot) else { return };
+
+        // A new agent must reach the strategy even if its state equals the initial default.
         let is_new = member.turn == 0 && member.assigned == 0;
         if member.worker != worker || is_new {
             member.worker = worker;
@@ -100,19 +115,17 @@ impl Pool {
 
     /// Removes the agents for which `should_keep` is false.
     pub fn retain(&mut self, mut should_keep: impl FnMut(&Name) -> bool) {
-        let removed_members: Vec<(Name, PoolSlot)> = self
-            .names
-            .iter()
-            .filter(|(name, _)| !should_keep(name))
-            .map(|(name, slot)| (name.clone(), *slot))
-            .collect();
-        for (name, slot) in removed_members {
-            self.names.remove(&name);
-            self.strategy.withdraw(slot);
+        self.names.retain(|name, slot| {
+            if should_keep(name) {
+                return true;
+            }
+
+            self.strategy.withdraw(*slot);
             if let Some(entry) = self.members.get_mut(slot.0) {
                 *entry = None;
             }
-        }
+            false
+        });
     }
 
     /// Selects the agent for the next task; the task is in flight at this agent from now on (W4).
@@ -147,39 +160,46 @@ impl Pool {
     ///
     /// [`NoCandidate::AllOverloaded`] if `name` is at the limit of tasks in flight.
     pub fn assign_to(&mut self, name: &Name) -> Option<Result<Name, NoCandidate>> {
-        let slot = self.names.get(name).copied()?;
-        let member = self.members.get(slot.0)?.as_ref()?;
-        let is_full = member.worker.in_flight >= self.limits.in_flight;
-        Some(if is_full {
-            Err(NoCandidate::AllOverloaded { agents: 1 })
-        } else {
-            self.assign(slot)
-        })
+        let (slot, worker) = self.find(name)?;
+        if worker.in_flight >= self.limits.in_flight {
+            return Some(Err(NoCandidate::AllOverloaded { agents: 1 }));
+        }
+
+        Some(self.assign(slot))
     }
 
     /// Assigns a task to the agent `name` if that agent has room.
     pub(super) fn assign_if_free(&mut self, name: &Name) -> Option<Name> {
-        let slot = self.names.get(name).copied()?;
-        let worker = self.members.get(slot.0)?.as_ref()?.worker;
-        if self.limits.admit(&worker) { self.assign(slot).ok() } else { None }
+        let (slot, worker) = self.find(name)?;
+        if !self.limits.admit(&worker) {
+            return None;
+        }
+
+        self.assign(slot).ok()
     }
 
     /// Assigns a task to the agent `name` if that agent has room, and is about as free as the least
-    /// loaded agent. Returns `None` otherwise, and with any other strategy than the least load.
+    /// loaded agent. Returns `None` otherwise, or if the strategy is not `least_loaded`.
     pub(super) fn assign_if_equally_free(&mut self, name: &Name) -> Option<Name> {
         /// Difference of the CPU usage that counts like one task in flight, in percent.
         const CPU_TOLERANCE: u32 = 25;
 
-        let slot = self.names.get(name).copied()?;
-        let own = self.members.get(slot.0)?.as_ref()?.worker;
-        let cpu = |worker: &AgentWorker| worker.node_load.unwrap_or_default().cpu_percent;
-        let is_freer = |other: &AgentWorker| {
-            other.in_flight < own.in_flight || cpu(other).saturating_add(CPU_TOLERANCE) < cpu(&own)
-        };
-        let is_preferred = self.kind == StrategyKind::LeastLoaded
-            && self.limits.admit(&own)
-            && !self.workers().any(|(_, other)| self.limits.admit(other) && is_freer(other));
-        if is_preferred { self.assign(slot).ok() } else { None }
+        let (slot, preferred) = self.find(name)?;
+        if self.kind != StrategyKind::LeastLoaded || !self.limits.admit(&preferred) {
+            return None;
+        }
+
+        let preferred_cpu = preferred.node_load.unwrap_or_default().cpu_percent;
+        for (_, other) in self.workers() {
+            let other_cpu = other.node_load.unwrap_or_default().cpu_percent;
+            let has_fewer_tasks = other.in_flight < preferred.in_flight;
+            let has_less_load = other_cpu.saturating_add(CPU_TOLERANCE) < preferred_cpu;
+            if self.limits.admit(other) && (has_fewer_tasks || has_less_load) {
+                return None;
+            }
+        }
+
+        self.assign(slot).ok()
     }
 
     /// Runs `choose` with some agents excluded.
@@ -196,16 +216,9 @@ impl Pool {
         agent_to_avoid: Option<&Name>,
         choose: impl FnOnce(&mut Self) -> Result<T, NoCandidate>,
     ) -> Result<T, NoCandidate> {
-        let is_any_able = self.names.keys().any(|name| !unable.contains(name));
-        let is_alternative = |(name, worker): (&Name, &AgentWorker)| {
-            Some(name) != agent_to_avoid
-                && !(is_any_able && unable.contains(name))
-                && self.limits.has_spare_capacity(worker)
-        };
-        let agent_to_avoid = agent_to_avoid.filter(|_| self.workers().any(is_alternative));
-        let excluded_names = unable.iter().filter(|_| is_any_able).chain(agent_to_avoid);
-        let excluded_slots: Vec<PoolSlot> =
-            excluded_names.filter_map(|name| self.names.get(name).copied()).collect();
+        let excluded_slots = self.slots_to_exclude(unable, agent_to_avoid);
+
+        // The agents are hidden from the strategy for this one choice only.
         for slot in &excluded_slots {
             self.strategy.withdraw(*slot);
         }
@@ -213,31 +226,64 @@ impl Pool {
         for slot in excluded_slots {
             self.update_strategy(slot);
         }
+
         result
+    }
+
+    /// Returns the slots that `choose_excluding` hides from the strategy.
+    fn slots_to_exclude(
+        &self,
+        unable: &BTreeSet<Name>,
+        agent_to_avoid: Option<&Name>,
+    ) -> Vec<PoolSlot> {
+        let mut excluded: Vec<&Name> = Vec::new();
+
+        let is_any_able = self.names.keys().any(|name| !unable.contains(name));
+        if is_any_able {
+            excluded.extend(unable);
+        }
+
+        if let Some(avoided) = agent_to_avoid {
+            let has_alternative = self.workers().any(|(name, worker)| {
+                let is_excluded = is_any_able && unable.contains(name);
+                name != avoided && !is_excluded && self.limits.has_spare_capacity(worker)
+            });
+            if has_alternative {
+                excluded.push(avoided);
+            }
+        }
+
+        excluded.into_iter().filter_map(|name| self.names.get(name).copied()).collect()
     }
 
     /// Returns the reason why no agent was selected.
     fn no_candidate(&self) -> NoCandidate {
         let agents = u32::try_from(self.names.len()).unwrap_or(u32::MAX);
+        if agents == 0 {
+            return NoCandidate::NoSuitableAgent;
+        }
+
+        // In an auction, the limits are to blame only if there are bidders and all agents are full.
         let has_free_agent = self.workers().any(|(_, worker)| self.limits.admit(worker));
         let has_bidders = self.workers().any(|(_, worker)| worker.bid.is_some());
-        match (agents, self.kind) {
-            (0, _) => NoCandidate::NoSuitableAgent,
-            (_, StrategyKind::Auction) if has_free_agent || !has_bidders => {
-                NoCandidate::NoBids { agents }
-            }
-            _ => NoCandidate::AllOverloaded { agents },
+        if self.kind == StrategyKind::Auction && (has_free_agent || !has_bidders) {
+            return NoCandidate::NoBids { agents };
         }
+
+        NoCandidate::AllOverloaded { agents }
     }
 
+    /// Counts one more task in flight at the agent in `slot`, and returns the name of the agent.
     fn assign(&mut self, slot: PoolSlot) -> Result<Name, NoCandidate> {
         self.turn += 1;
-        let member = self.members.get_mut(slot.0).and_then(Option::as_mut);
-        let member = member.ok_or(NoCandidate::NoSuitableAgent)?;
+        let turn = self.turn;
+
+        let member = self.member_mut(slot).ok_or(NoCandidate::NoSuitableAgent)?;
         member.worker.in_flight += 1;
         member.assigned += 1;
-        member.turn = self.turn;
+        member.turn = turn;
         let name = member.name.clone();
+
         self.update_strategy(slot);
         Ok(name)
     }
@@ -245,10 +291,10 @@ impl Pool {
     /// Records the end of a task of this agent.
     pub fn on_task_end(&mut self, name: &Name) {
         let Some(slot) = self.names.get(name).copied() else { return };
-        if let Some(Some(member)) = self.members.get_mut(slot.0) {
-            member.worker.in_flight = member.worker.in_flight.saturating_sub(1);
-            self.update_strategy(slot);
-        }
+        let Some(member) = self.member_mut(slot) else { return };
+
+        member.worker.in_flight = member.worker.in_flight.saturating_sub(1);
+        self.update_strategy(slot);
     }
 
     /// Iterates over the agents and their data.
@@ -256,16 +302,29 @@ impl Pool {
         self.members.iter().flatten().map(|member| (&member.name, &member.worker))
     }
 
+    /// Returns the slot and the current state of an agent; `None` if it is not in the pool.
+    fn find(&self, name: &Name) -> Option<(PoolSlot, AgentWorker)> {
+        let slot = *self.names.get(name)?;
+        let member = self.members.get(slot.0)?.as_ref()?;
+        Some((slot, member.worker))
+    }
+
+    fn member_mut(&mut self, slot: PoolSlot) -> Option<&mut PoolMember> {
+        self.members.get_mut(slot.0)?.as_mut()
+    }
+
+    /// Puts a new agent into the first free slot, or into a new slot if none is free.
     fn insert_member(&mut self, name: &Name) -> PoolSlot {
+        let worker = AgentWorker::default();
+        let member = PoolMember { name: name.clone(), worker, assigned: 0, turn: 0 };
+
         let free_index = self.members.iter().position(Option::is_none);
         let slot = PoolSlot(free_index.unwrap_or(self.members.len()));
-        if slot.0 == self.members.len() {
-            self.members.push(None);
+        match self.members.get_mut(slot.0) {
+            Some(entry) => *entry = Some(member),
+            None => self.members.push(Some(member)),
         }
-        if let Some(entry) = self.members.get_mut(slot.0) {
-            let worker = AgentWorker::default();
-            *entry = Some(PoolMember { name: name.clone(), worker, assigned: 0, turn: 0 });
-        }
+
         self.names.insert(name.clone(), slot);
         slot
     }
@@ -274,6 +333,7 @@ impl Pool {
     /// its limits.
     fn update_strategy(&mut self, slot: PoolSlot) {
         let Some(Some(member)) = self.members.get(slot.0) else { return };
+
         if self.limits.admit(&member.worker) {
             let PoolMember { name, worker, assigned, turn } = member;
             let candidate = CandidateState { name, worker, assigned: *assigned, turn: *turn };

@@ -1,4 +1,8 @@
 //! Preview of the distribution of a burst under a strategy.
+//!
+//! A *burst* is a number of tasks that are submitted at once. The preview runs a strategy on a
+//! temporary pool with the current loads, so that a user can compare strategies before choosing
+//! one. It changes nothing in the cluster state.
 
 use std::collections::BTreeMap;
 
@@ -56,11 +60,10 @@ impl Tasks {
         for candidate in candidates {
             // No task of the burst ends, so only the configured limits apply, not the agent's room
             // for tasks.
-            pool.set(
-                &candidate.agent,
-                AgentWorker { room: None, ..worker(self, clock, candidate) },
-            );
+            let worker = AgentWorker { room: None, ..worker(self, clock, candidate) };
+            pool.set(&candidate.agent, worker);
         }
+
         let mut random = RandomSource::new(u64::from(burst));
         let mut counts: BTreeMap<Name, u32> = BTreeMap::new();
         let mut assigned_count = 0;
@@ -75,16 +78,23 @@ impl Tasks {
             }
             assigned_count += 1;
         }
-        let share = |candidate: &TaskCandidate| ShareView {
-            agent: candidate.agent.clone(),
-            node: candidate.node,
-            in_flight: self.record(&candidate.agent).in_flight,
-            tasks: counts.get(&candidate.agent).copied().unwrap_or(0),
-        };
-        let shares: Vec<ShareView> = candidates.iter().map(share).collect();
+
+        let shares: Vec<ShareView> = candidates
+            .iter()
+            .map(|candidate| ShareView {
+                agent: candidate.agent.clone(),
+                node: candidate.node,
+                in_flight: self.record(&candidate.agent).in_flight,
+                tasks: counts.get(&candidate.agent).copied().unwrap_or(0),
+            })
+            .collect();
+
+        // The spread is the largest share divided by the mean share. Without any assigned task, the
+        // distribution counts as even.
         let max_count = u64::from(counts.values().copied().max().unwrap_or(0));
         let spread = max_count * 100 * shares.len() as u64;
         let spread_percent = spread.checked_div(u64::from(assigned_count)).unwrap_or(100);
+
         PreviewView {
             strategy,
             shares,

@@ -1,4 +1,8 @@
 //! Queues: tasks that the same agents or nodes can do wait together.
+//!
+//! A [`Queue`] is only the key under which such tasks are grouped; it contains no tasks itself. Its
+//! text form is a set of *words*, such as `gpu+render`. The words are sorted, so that the same
+//! requirements in any order name the same queue.
 
 use std::{collections::BTreeSet, fmt, str::FromStr};
 
@@ -45,7 +49,9 @@ impl Queue {
         if words.contains(JobQueue::WORD) {
             return JobQueue::from_words(&words).map(Self::Jobs).ok_or(QueueError);
         }
-        Ok(Self::Agents(Capabilities(Vec::from_iter(words).join("+"))))
+
+        let sorted_words: Vec<&str> = words.into_iter().collect();
+        Ok(Self::Agents(Capabilities(sorted_words.join("+"))))
     }
 
     /// Returns the constraints of a queue of jobs; `None` for tasks of agents.
@@ -82,16 +88,31 @@ impl Capabilities {
 /// Returns the distinct words, if they are within the bounds of a queue.
 pub(super) fn checked_words<T: AsRef<str>>(words: &[T]) -> Result<BTreeSet<&str>, QueueError> {
     let words: BTreeSet<&str> = words.iter().map(AsRef::as_ref).collect();
-    let is_valid = |word: &&str| {
-        (1..=Queue::MAX_WORD_LEN).contains(&word.len())
-            && !word.contains(|c: char| c == '+' || c.is_control() || c.is_whitespace())
-    };
-    // The size of a job limits its secrets.
     let is_job = words.contains(JobQueue::WORD);
-    let is_limited = |word: &&str| !is_job || JobQueue::secret_of(word).is_none();
-    let limited: Vec<&str> = words.iter().copied().filter(is_limited).collect();
-    let are_valid = (1..=Queue::MAX_WORDS).contains(&limited.len()) && limited.iter().all(is_valid);
-    are_valid.then_some(words).ok_or(QueueError)
+
+    let mut count = 0;
+    for word in &words {
+        // The secrets of a job are exempt, because the size of the job limits them already.
+        if is_job && JobQueue::secret_of(word).is_some() {
+            continue;
+        }
+        if !is_valid_word(word) {
+            return Err(QueueError);
+        }
+        count += 1;
+    }
+
+    if !(1..=Queue::MAX_WORDS).contains(&count) {
+        return Err(QueueError);
+    }
+
+    Ok(words)
+}
+
+fn is_valid_word(word: &str) -> bool {
+    let has_reserved_char =
+        word.contains(|c: char| c == '+' || c.is_control() || c.is_whitespace());
+    (1..=Queue::MAX_WORD_LEN).contains(&word.len()) && !has_reserved_char
 }
 
 impl fmt::Display for Queue {
@@ -143,6 +164,7 @@ impl Serialize for Queue {
         if serializer.is_human_readable() {
             return serializer.collect_str(self);
         }
+
         BinaryQueue::serialize(self, serializer)
     }
 }
@@ -152,6 +174,7 @@ impl<'de> Deserialize<'de> for Queue {
         if deserializer.is_human_readable() {
             return String::deserialize(deserializer)?.parse().map_err(D::Error::custom);
         }
+
         BinaryQueue::deserialize(deserializer)
     }
 }

@@ -1,4 +1,7 @@
 //! Seeded random numbers.
+//!
+//! This crate has no source of randomness of its own. Strategies draw from a generator whose seed
+//! the caller provides, so that the same seed repeats the same choices.
 
 /// Random number generator `SplitMix64` (Steele, Lea, Flood, *Fast splittable pseudorandom number
 /// generators*, 2014, section 5), which accepts any seed.
@@ -15,6 +18,7 @@ impl RandomSource {
     /// Returns the next number.
     pub fn draw(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
+
         let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
         let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
         mixed ^ (mixed >> 31)
@@ -22,7 +26,8 @@ impl RandomSource {
 
     /// Returns a number below `bound`, with a bias of at most `bound` / 2⁶⁴; 0 if `bound` is 0.
     pub fn below(&mut self, bound: usize) -> usize {
-        // High half of a product (Lemire, 2019, section 3), without the rejection.
+        // The high half of the product is below `bound` (Lemire, 2019, section 3). His rejection
+        // step, which would remove the bias, is left out.
         let product = u128::from(self.draw()) * (bound as u128);
         usize::try_from(product >> 64).unwrap_or(0)
     }

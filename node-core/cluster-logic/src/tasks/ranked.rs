@@ -1,4 +1,8 @@
 //! Agents in the order of preference of a strategy.
+//!
+//! Most strategies give each agent a rank and choose the agent with the lowest rank. Every
+//! assignment changes a rank, so the order is kept up to date instead of being sorted for each
+//! choice. An agent is identified by its slot in the pool.
 
 use std::collections::BTreeSet;
 
@@ -7,7 +11,9 @@ use super::PoolSlot;
 /// Slots ordered by rank; an update costs O(log n).
 #[derive(Clone, Debug)]
 pub(super) struct RankedSlots<R> {
+    /// Ranked slots, the lowest rank first.
     order: BTreeSet<(R, PoolSlot)>,
+    /// Rank of each slot, by which its entry in `order` is found; `None` if it has no entry.
     ranks: Vec<Option<R>>,
 }
 
@@ -23,7 +29,9 @@ impl<R: Ord + Copy> RankedSlots<R> {
         if self.rank(slot) == Some(rank) {
             return;
         }
+
         self.remove(slot);
+
         if self.ranks.len() <= slot.0 {
             self.ranks.resize(slot.0 + 1, None);
         }
@@ -44,14 +52,17 @@ impl<R: Ord + Copy> RankedSlots<R> {
         self.ranks.get(slot.0).copied().flatten()
     }
 
+    /// Returns the lowest rank and its slot.
     pub(super) fn first(&self) -> Option<(R, PoolSlot)> {
         self.order.first().copied()
     }
 
+    /// Iterates over the ranks and their slots, the lowest rank first.
     pub(super) fn iter(&self) -> impl Iterator<Item = (R, PoolSlot)> {
         self.order.iter().copied()
     }
 
+    /// Returns the highest rank and its slot.
     pub(super) fn last(&self) -> Option<(R, PoolSlot)> {
         self.order.last().copied()
     }

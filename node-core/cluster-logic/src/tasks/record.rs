@@ -1,4 +1,7 @@
 //! Statistics of one agent, derived from the Raft log.
+//!
+//! Every node updates the record when it applies an assignment or the end of an attempt. Whichever
+//! node dispatches a queue therefore knows the load and speed of its agents.
 
 use serde::{Deserialize, Serialize};
 
@@ -7,9 +10,11 @@ use super::{CompletionInterval, PeakEwma};
 /// Task statistics of an agent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TaskRecord {
+    /// Number of tasks that the agent is working on, over all queues.
     pub in_flight: u32,
     /// Number of tasks assigned since this record was created.
     pub assigned: u64,
+    /// Number of completed tasks.
     pub done: u64,
     /// Number of failed attempts.
     pub failed: u64,
@@ -43,10 +48,11 @@ impl TaskRecord {
         self.pace.value(idle)
     }
 
+    /// Records the time that the agent took for a completed task.
     pub(super) fn record_latency(&mut self, clock: u64, latency_us: u64) {
         match &mut self.latency {
             Some(latency) => latency.observe(clock, latency_us),
-            unset => *unset = Some(PeakEwma::new(clock, latency_us)),
+            None => self.latency = Some(PeakEwma::new(clock, latency_us)),
         }
     }
 }

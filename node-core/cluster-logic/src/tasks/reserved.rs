@@ -1,50 +1,61 @@
 //! Effect of reserved computers on the candidates for jobs.
+//!
+//! A user can reserve a computer for a span of time, and is then the *holder* of that reservation.
+//! Before jobs are dispatched, the computer is taken off the candidates for the jobs of other
+//! users.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::ids::{Name, NodeId};
 
-use super::{OpenTasks, Queue, TaskCandidate, Tasks};
+use super::{Queue, TaskCandidate, Tasks};
 use crate::market::reservation::{ActiveReservation, ReservationTarget};
+
+/// Computer with a reservation in force.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct HeldComputer {
+    pub(super) node: NodeId,
+    /// Node of the user who has reserved the computer.
+    holder: NodeId,
+}
 
 impl Tasks {
     /// Keeps each reserved computer among the candidates only for the jobs of its holder, and
     /// returns the queues that thereby lost their last candidate.
     ///
     /// Jobs that run already are left to finish. They take no slot from the holder, and their CPU
-    /// load does not keep the jobs of the holder out. Schedules run as always: a backup must not
-    /// wait for the end of a night.
+    /// load does not keep the jobs of the holder out. Schedules run as always, because a backup
+    /// must not wait for a reservation that lasts all night.
     pub fn apply_reservations(
         &self,
         active: &[ActiveReservation],
         candidates: &mut BTreeMap<Queue, Vec<TaskCandidate>>,
     ) -> BTreeSet<Queue> {
         let mut blocked_queues = BTreeSet::new();
-        for reservation in active {
-            let ReservationTarget::Computer(node) = reservation.target else { continue };
-            let is_admitted = |queue: &Queue| admits(node, reservation.holder, queue);
+
+        for held in active.iter().filter_map(HeldComputer::from_reservation) {
             for (queue, nodes) in candidates.iter_mut().filter(|(queue, _)| queue.is_job()) {
-                let Some(candidate) = nodes.iter_mut().find(|candidate| candidate.node == node)
-                else {
+                let Some(candidate) = nodes.iter_mut().find(|other| other.node == held.node) else {
                     continue;
                 };
-                if is_admitted(queue) {
-                    let competes = |other: &Queue| {
-                        other.job_class() == queue.job_class() && !is_admitted(other)
-                    };
-                    self.make_room(candidate, competes);
-                    continue;
-                }
-                if queue.alone_rule().is_some() {
+
+                if held.admits(queue) {
+                    self.make_room(candidate, held, queue);
                     continue;
                 }
 
-                nodes.retain(|candidate| candidate.node != node);
+                let is_scheduled = queue.alone_rule().is_some();
+                if is_scheduled {
+                    continue;
+                }
+
+                nodes.retain(|candidate| candidate.node != held.node);
                 if nodes.is_empty() {
                     blocked_queues.insert(queue.clone());
                 }
             }
         }
+
         blocked_queues
     }
 
@@ -52,24 +63,47 @@ impl Tasks {
     #[must_use]
     pub fn job_users(&self, node: NodeId, active: &[ActiveReservation]) -> BTreeMap<u64, NodeId> {
         let name = Name::from_node_id(node);
-        let user = |id: u64| {
-            let job = self.get(id).filter(|job| job.is_assigned_to(&name))?;
-            let held = held_computers(active, &job.spec.queue).next();
-            Some((id, held.map_or(job.by, |(_, holder)| holder)))
-        };
 
-        let queues = self.open_queues().filter(|(queue, _)| queue.is_job());
-        queues.flat_map(|(_, jobs)| jobs.running()).filter_map(user).collect()
+        let mut users = BTreeMap::new();
+        for (queue, jobs) in self.open_queues().filter(|(queue, _)| queue.is_job()) {
+            for id in jobs.running() {
+                let Some(job) = self.get(id) else { continue };
+                if !job.is_assigned_to(&name) {
+                    continue;
+                }
+
+                // A nested job is submitted by the reserved computer, but works for the holder.
+                let user = match held_computers(active, queue).next() {
+                    Some(held) => held.holder,
+                    None => job.by,
+                };
+                users.insert(id, user);
+            }
+        }
+
+        users
     }
 
-    /// Adds a slot to a computer for each running job of the queues that `competes` selects.
-    fn make_room(&self, candidate: &mut TaskCandidate, competes: impl Fn(&Queue) -> bool) {
-        let queues = self.open_queues().filter(|(queue, _)| queue.is_job() && competes(queue));
-        let jobs = queues.map(|(_, jobs)| jobs).flat_map(OpenTasks::running);
-        let runs_there =
-            |id: &u64| self.get(*id).is_some_and(|job| job.is_assigned_to(&candidate.agent));
-        let count = u32::try_from(jobs.filter(runs_there).count()).unwrap_or(u32::MAX);
-        candidate.concurrency = candidate.concurrency.map(|slots| slots.saturating_add(count));
+    /// Frees a reserved computer for the jobs of `queue`: adds a slot for each job of another user
+    /// that still occupies one, and disregards the CPU load.
+    fn make_room(&self, candidate: &mut TaskCandidate, held: HeldComputer, queue: &Queue) {
+        let mut foreign_jobs: u32 = 0;
+        for (other_queue, jobs) in self.open_queues() {
+            let shares_slots = other_queue.is_job() && other_queue.job_class() == queue.job_class();
+            if !shares_slots || held.admits(other_queue) {
+                continue;
+            }
+
+            for id in jobs.running() {
+                if self.get(id).is_some_and(|job| job.is_assigned_to(&candidate.agent)) {
+                    foreign_jobs += 1;
+                }
+            }
+        }
+
+        if let Some(slots) = &mut candidate.concurrency {
+            *slots = slots.saturating_add(foreign_jobs);
+        }
         if let Some(load) = &mut candidate.node_load {
             load.cpu_percent = 0;
         }
@@ -80,21 +114,26 @@ impl Tasks {
 pub(super) fn held_computers(
     active: &[ActiveReservation],
     queue: &Queue,
-) -> impl Iterator<Item = (NodeId, NodeId)> {
-    active.iter().filter_map(|reservation| {
-        let ReservationTarget::Computer(node) = reservation.target else { return None };
-        admits(node, reservation.holder, queue).then_some((node, reservation.holder))
-    })
+) -> impl Iterator<Item = HeldComputer> {
+    active.iter().filter_map(HeldComputer::from_reservation).filter(move |held| held.admits(queue))
 }
 
-/// Returns `true` if the jobs of a queue may start on `node`, which `holder` has reserved.
-///
-/// A job within a job belongs to the computer of its parent. Those of `node` are admitted: their
-/// parents are jobs of the holder, or are left to finish.
-fn admits(node: NodeId, holder: NodeId, queue: &Queue) -> bool {
-    queue
-        .job()
-        .is_some_and(|jobs| jobs.is_from(holder) || (jobs.is_from(node) && queue.job_level() > 0))
+impl HeldComputer {
+    /// Returns the reserved computer; `None` if something else is reserved.
+    fn from_reservation(reservation: &ActiveReservation) -> Option<Self> {
+        let ReservationTarget::Computer(node) = reservation.target else { return None };
+        Some(Self { node, holder: reservation.holder })
+    }
+
+    /// Returns `true` if the jobs of a queue may start on this computer.
+    fn admits(self, queue: &Queue) -> bool {
+        let Some(jobs) = queue.job() else { return false };
+
+        // A job within a job is submitted by the computer that runs its parent. A parent on this
+        // computer belongs to the holder or is left to finish, so its jobs are admitted too.
+        let has_parent_here = jobs.is_from(self.node) && queue.job_level() > 0;
+        jobs.is_from(self.holder) || has_parent_here
+    }
 }
 
 #[cfg(test)]

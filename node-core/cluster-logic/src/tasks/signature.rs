@@ -1,7 +1,8 @@
 //! Signatures of jobs, and the count of the starts that each signature has had on a node.
 //!
 //! [`Proposal::sign_jobs`](crate::cluster_state::Proposal::sign_jobs) makes the signatures, and
-//! [`Task::verified_terms`](super::Task::verified_terms) checks them.
+//! [`Task::verified_terms`](super::Task::verified_terms) checks them. A signature alone would let
+//! anyone who has seen it run the job again, so each node also counts the starts in [`JobStarts`].
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,7 +27,7 @@ pub struct JobSignature {
 pub struct JobTerms {
     /// Time of the signature, by the clock of the submitter.
     pub at: Wall,
-    /// Number that tells the signatures of one time apart.
+    /// Number that distinguishes signatures with the same time.
     pub nonce: u64,
     /// Maximum number of starts on one node; `None` for the job of a schedule.
     pub max_starts: Option<u32>,
@@ -60,20 +61,37 @@ impl JobStarts {
     #[must_use]
     pub fn next_count(&self, submitter: NodeId, terms: &JobTerms) -> Option<StartCount> {
         let job = (terms.at, terms.nonce);
-        let window = self.0.get(&submitter);
-        let full_window = window.filter(|window| window.len() >= Self::CAPACITY);
-        let oldest_job = full_window.and_then(|window| window.keys().next());
-        let starts = window.and_then(|window| window.get(&job)).copied().unwrap_or(0);
-        let is_permitted = terms.max_starts.is_none_or(|max_starts| {
-            starts < max_starts && oldest_job.is_none_or(|oldest_job| *oldest_job <= job)
-        });
-        is_permitted.then_some(StartCount { submitter, job, starts: starts.saturating_add(1) })
+        let starts = self.starts(submitter, job);
+
+        if let Some(max_starts) = terms.max_starts {
+            if starts >= max_starts {
+                return None;
+            }
+
+            // The starts of such an old job may have been forgotten, so it could be a replay.
+            if let Some(window) = self.0.get(&submitter)
+                && window.len() >= Self::CAPACITY
+                && let Some((oldest_job, _)) = window.first_key_value()
+                && job < *oldest_job
+            {
+                return None;
+            }
+        }
+
+        Some(StartCount { submitter, job, starts: starts.saturating_add(1) })
+    }
+
+    /// Returns the recorded starts of a job; 0 if the job is not in the window.
+    fn starts(&self, submitter: NodeId, job: (Wall, u64)) -> u32 {
+        let Some(window) = self.0.get(&submitter) else { return 0 };
+        window.get(&job).copied().unwrap_or(0)
     }
 
     /// Records the count of a job, and forgets the oldest job of a full window.
     pub fn insert(&mut self, count: StartCount) {
         let window = self.0.entry(count.submitter).or_default();
         window.insert(count.job, count.starts);
+
         if window.len() > Self::CAPACITY {
             window.pop_first();
         }
@@ -82,14 +100,13 @@ impl JobStarts {
     /// Returns the count that the job of `count` has without its latest start.
     #[must_use]
     pub fn previous_count(&self, count: StartCount) -> StartCount {
-        let starts = self.0.get(&count.submitter).and_then(|window| window.get(&count.job));
-        StartCount { starts: starts.map_or(0, |starts| starts.saturating_sub(1)), ..count }
+        let starts = self.starts(count.submitter, count.job);
+        StartCount { starts: starts.saturating_sub(1), ..count }
     }
 
     /// Iterates over all counts.
     pub fn counts(&self) -> impl Iterator<Item = StartCount> {
-        self.0.iter().flat_map(|(submitter, window)| {
-            let submitter = *submitter;
+        self.0.iter().flat_map(|(&submitter, window)| {
             window.iter().map(move |(&job, &starts)| StartCount { submitter, job, starts })
         })
     }

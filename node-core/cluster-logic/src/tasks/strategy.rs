@@ -1,5 +1,8 @@
 //! Strategies that select the agent for the next task.
 //!
+//! The pool of a queue tells its [`TaskStrategy`] which agents may take a task, and asks it to
+//! choose among them. Load limits are the concern of the pool alone.
+//!
 //! A strategy is one file in `strategy`, and one line in the list below; the name in the API, the
 //! command line and the panel, and the description, follow from that line.
 
@@ -35,8 +38,8 @@ pub trait TaskStrategy: fmt::Debug + Send {
     /// Returns the agent for the next task; `None` if no agent is available.
     fn choose(&mut self, random: &mut RandomSource) -> Option<PoolSlot>;
 
-    /// Returns the agent and the price of a task with the maximum price `max_price`. By default no agent
-    /// bids: the Raft log accepts tasks that pay only under the auction strategy.
+    /// Returns the agent and the price of a task with the maximum price `max_price`. By default no
+    /// agent bids, because the Raft log accepts tasks that pay only under the auction strategy.
     fn award(&mut self, max_price: Credits) -> Award {
         let _ = max_price;
         Award::NoBids
@@ -55,6 +58,9 @@ pub enum Award {
 }
 
 /// Defines the strategies and their names.
+///
+/// Each line names the variant, its module and its display name. The module has to define a
+/// `Chooser` that implements [`TaskStrategy`], and a description `ABOUT`.
 macro_rules! strategies {
     ($($(#[$mark:meta])? $kind:ident $module:ident $label:literal;)*) => {
         $(mod $module;)*

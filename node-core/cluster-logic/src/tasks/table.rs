@@ -1,4 +1,9 @@
 //! Task state of the cluster, derived from the Raft log.
+//!
+//! [`Tasks`] stores the tasks, and indexes them by queue and by deadline. A task is *open* while it
+//! waits or runs. After its end it is *retained*, so that its result can be read, until it is
+//! *evicted* to keep the state bounded (W5). This file maintains the indexes and the sizes; the
+//! commands that change tasks are in `apply.rs`.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
@@ -31,7 +36,7 @@ pub struct Tasks {
     pub(super) strategy: StrategyKind,
     /// Strategies of the queues that have their own.
     pub(super) queue_strategies: BTreeMap<Queue, StrategyKind>,
-    /// Highest id that each node has entered from its overlay.
+    /// Highest id that each node has entered from its overlay; see `overlay_tasks.rs`.
     pub(super) last_overlay_ids: BTreeMap<NodeId, u64>,
 }
 
@@ -58,12 +63,17 @@ pub struct OpenTasks {
 impl OpenTasks {
     /// Iterates over the ids of waiting tasks, the most urgent first.
     pub fn waiting(&self) -> impl ExactSizeIterator<Item = u64> {
-        self.waiting.iter().map(|(_, _, id)| *id)
+        self.waiting.iter().map(|(_priority, _deadline, id)| *id)
     }
 
     /// Iterates over the ids of tasks assigned to an agent.
     pub fn running(&self) -> impl ExactSizeIterator<Item = u64> {
         self.running.iter().copied()
+    }
+
+    /// Iterates over the ids of the waiting tasks, and then of the running tasks.
+    pub(super) fn ids(&self) -> impl Iterator<Item = u64> {
+        self.waiting().chain(self.running())
     }
 }
 
@@ -78,7 +88,8 @@ impl Tasks {
     /// Maximum size in bytes of the retained tasks of a queue. Beyond it, the queue evicts its
     /// oldest results.
     pub const MAX_RETAINED_BYTES: usize = 8 << 20;
-    /// Number of queues that may reach [`Self::MAX_ENDED`] and [`Self::MAX_RETAINED_BYTES`] at once.
+    /// Number of queues that may reach [`Self::MAX_ENDED`] and [`Self::MAX_RETAINED_BYTES`] at
+    /// once.
     ///
     /// This bounds the total of all queues, since retained tasks are part of each Raft snapshot.
     /// Beyond the total, the largest queue evicts its oldest entries. A queue that stays within an
@@ -86,8 +97,8 @@ impl Tasks {
     pub const FULL_QUEUES: usize = 4;
     /// Maximum number of tasks in one submission.
     pub const MAX_SUBMISSION: usize = 1_000;
-    /// Maximum size of a log entry in bytes. Sixteen such entries fit into one message of the
-    /// fabric.
+    /// Maximum size of a log entry in bytes. Sixteen such entries fit into one message between
+    /// members.
     pub const MAX_ENTRY: usize = 64 << 10;
     /// Maximum size of the parameters, result or reason of a task, in bytes.
     pub const MAX_TEXT: usize = 32 << 10;
@@ -107,6 +118,11 @@ impl Tasks {
     #[must_use]
     pub fn get(&self, id: u64) -> Option<&Task> {
         self.tasks.get(&id)
+    }
+
+    /// Returns a task unless it has ended.
+    pub(super) fn open_task(&self, id: u64) -> Option<&Task> {
+        self.get(id).filter(|task| !task.is_over())
     }
 
     /// Returns the id of the next accepted task.
@@ -143,6 +159,16 @@ impl Tasks {
         self.tasks.len() - self.ended_count
     }
 
+    /// Returns the size of all open tasks.
+    pub(super) fn open_bytes(&self) -> usize {
+        self.bytes.0
+    }
+
+    /// Returns the size of all retained ended tasks.
+    fn ended_bytes(&self) -> usize {
+        self.bytes.1
+    }
+
     /// Iterates over the open tasks whose deadline has passed at `clock`.
     pub fn expired(&self, clock: u64) -> impl Iterator<Item = u64> {
         self.expiries.range(..(clock.saturating_add(1), 0)).map(|(_, id)| *id)
@@ -168,7 +194,7 @@ impl Tasks {
     /// Returns the selection strategy of a queue.
     #[must_use]
     pub fn strategy(&self, queue: &Queue) -> StrategyKind {
-        // The duration of a job depends on its command, and not on the node.
+        // Measured latencies say nothing about jobs, whose duration depends on their command.
         let default = if queue.is_job() { StrategyKind::LeastLoaded } else { self.strategy };
         self.queue_strategies.get(queue).copied().unwrap_or(default)
     }
@@ -178,15 +204,31 @@ impl Tasks {
         self.queue_strategies.iter().map(|(queue, kind)| (queue, *kind))
     }
 
+    /// Stores a new open task, and adds it to its queue and to the deadlines.
+    pub(super) fn insert_open(&mut self, id: u64, task: Task) {
+        if let Some(expires) = task.expires {
+            self.expiries.insert((expires, id));
+        }
+
+        let (open_bytes, _) = &mut self.bytes;
+        *open_bytes += task.size();
+
+        let state = task.state.clone();
+        self.tasks.insert(id, task);
+        self.add_to_queue(id, state);
+    }
+
     /// Removes an open task from the waiting or running tasks of its queue.
     pub(super) fn remove_from_queue(&mut self, id: u64, clock: u64) {
         let Some(task) = self.tasks.get(&id) else { return };
         let queue = task.spec.queue.clone();
+
         if let TaskState::Running { agent, .. } = &task.state
             && let Some(record) = self.records.get_mut(agent)
         {
             record.record_end(clock);
         }
+
         if let Some(queue_tasks) = self.open_by_queue.get_mut(&queue) {
             queue_tasks.waiting.remove(&task.urgency(id));
             queue_tasks.running.remove(&id);
@@ -199,10 +241,14 @@ impl Tasks {
     /// Sets the state of an open task, and adds the task to its queue.
     pub(super) fn add_to_queue(&mut self, id: u64, state: TaskState) {
         let Some(task) = self.tasks.get_mut(&id) else { return };
-        self.bytes.0 = self.bytes.0.saturating_sub(task.size());
         debug_assert!(!task.is_over(), "W2: task {id} is queued after its end");
+
+        // The size of a task includes its state, which may contain the reason of a failure.
+        let (open_bytes, _) = &mut self.bytes;
+        *open_bytes = open_bytes.saturating_sub(task.size());
         task.state = state;
-        self.bytes.0 += task.size();
+        *open_bytes += task.size();
+
         let queue_tasks = self.open_by_queue.entry(task.spec.queue.clone()).or_default();
         if matches!(task.state, TaskState::Running { .. }) {
             queue_tasks.running.insert(id);
@@ -224,17 +270,24 @@ impl Tasks {
         self.remove_from_queue(id, at);
         let Some(task) = self.tasks.get_mut(&id) else { return };
         debug_assert!(!task.is_over(), "W2: task {id} ends twice");
+
         if matches!(ending, TaskEnd::Done { .. }) {
             task.held_until = 0;
         } else {
             task.prices.clear();
-            bills.extend(task.spec.pay.as_ref().map(|_| TaskBill::Return { task: id }));
+            if task.spec.pay.is_some() {
+                bills.push(TaskBill::Return { task: id });
+            }
         }
-        self.bytes.0 = self.bytes.0.saturating_sub(task.size());
+
+        let (open_bytes, ended_bytes) = &mut self.bytes;
+        *open_bytes = open_bytes.saturating_sub(task.size());
         if let Some(expires) = task.expires {
             self.expiries.remove(&(expires, id));
         }
+
         task.state = TaskState::Ended { ending, agent, at };
+
         // An ended call no longer needs its parameters. A job keeps its specification for lists of
         // jobs.
         if let TaskPayload::Call { params, .. } = &mut task.spec.payload {
@@ -242,13 +295,16 @@ impl Tasks {
         }
         task.spec.check = None;
         task.unable.clear();
+
+        // From now on, the task counts towards the history of its queue.
         let queue = task.spec.queue.clone();
         let bytes = task.size();
-        self.bytes.1 += bytes;
+        *ended_bytes += bytes;
         let history = self.ended_by_queue.entry(queue.clone()).or_default();
         history.tasks.push_back(id);
         history.bytes += bytes;
         self.ended_count += 1;
+
         self.evict(&queue);
         debug_assert!(self.ended_count <= self.tasks.len(), "W5: ended tasks are miscounted");
     }
@@ -257,21 +313,18 @@ impl Tasks {
     /// to its own bounds, then the largest queues shrink until the total fits. See
     /// [`Self::FULL_QUEUES`].
     fn evict(&mut self, queue: &Queue) {
-        while self
-            .ended_by_queue
-            .get(queue)
-            .is_some_and(|history| history.bytes > Self::MAX_RETAINED_BYTES)
+        while let Some(history) = self.ended_by_queue.get(queue)
+            && history.bytes > Self::MAX_RETAINED_BYTES
         {
             self.drop_oldest(queue);
         }
-        while self
-            .ended_by_queue
-            .get(queue)
-            .is_some_and(|history| history.tasks.len() > Self::MAX_ENDED)
+        while let Some(history) = self.ended_by_queue.get(queue)
+            && history.tasks.len() > Self::MAX_ENDED
         {
             self.drop_task(queue);
         }
-        while self.bytes.1 > Self::FULL_QUEUES * Self::MAX_RETAINED_BYTES {
+
+        while self.ended_bytes() > Self::FULL_QUEUES * Self::MAX_RETAINED_BYTES {
             let Some(largest) = self.largest_queue(|history| history.bytes) else { return };
             self.drop_oldest(&largest);
         }
@@ -283,8 +336,8 @@ impl Tasks {
 
     /// Returns the queue with the largest retained history.
     fn largest_queue(&self, size: impl Fn(&EndedTasks) -> usize) -> Option<Queue> {
-        let largest = self.ended_by_queue.iter().max_by_key(|(_, history)| size(history));
-        largest.map(|(queue, _)| queue.clone())
+        let (queue, _) = self.ended_by_queue.iter().max_by_key(|(_, history)| size(history))?;
+        Some(queue.clone())
     }
 
     /// Evicts the oldest result of a queue, or the oldest task if no result is left.
@@ -297,29 +350,40 @@ impl Tasks {
     /// Evicts the oldest result of a queue; returns `false` if no result is left.
     fn drop_result(&mut self, queue: &Queue) -> bool {
         let Some(history) = self.ended_by_queue.get_mut(queue) else { return false };
+
+        // Only completed tasks have a result, so the loop passes over all other tasks.
         while let Some(id) = history.tasks.get(history.evicted_count) {
             history.evicted_count += 1;
-            let state = self.tasks.get_mut(id).map(|task| &mut task.state);
-            if let Some(TaskState::Ended { ending: TaskEnd::Done { value }, .. }) = state
-                && let Some(value) = value.take()
+
+            if let Some(task) = self.tasks.get_mut(id)
+                && let TaskState::Ended { ending: TaskEnd::Done { value }, .. } = &mut task.state
+                && let Some(result) = value.take()
             {
-                history.bytes = history.bytes.saturating_sub(value.size());
-                self.bytes.1 = self.bytes.1.saturating_sub(value.size());
+                let (_, ended_bytes) = &mut self.bytes;
+                *ended_bytes = ended_bytes.saturating_sub(result.size());
+                history.bytes = history.bytes.saturating_sub(result.size());
                 return true;
             }
         }
+
         false
     }
 
     /// Evicts the oldest task of a queue.
     fn drop_task(&mut self, queue: &Queue) {
         let Some(history) = self.ended_by_queue.get_mut(queue) else { return };
+
+        // `evicted_count` is a position in the history, which is about to lose its first task.
         history.evicted_count = history.evicted_count.saturating_sub(1);
-        if let Some(task) = history.tasks.pop_front().and_then(|id| self.tasks.remove(&id)) {
-            self.ended_count -= 1;
+        if let Some(id) = history.tasks.pop_front()
+            && let Some(task) = self.tasks.remove(&id)
+        {
+            let (_, ended_bytes) = &mut self.bytes;
+            *ended_bytes = ended_bytes.saturating_sub(task.size());
             history.bytes = history.bytes.saturating_sub(task.size());
-            self.bytes.1 = self.bytes.1.saturating_sub(task.size());
+            self.ended_count -= 1;
         }
+
         if history.tasks.is_empty() {
             self.ended_by_queue.remove(queue);
         }
@@ -328,14 +392,21 @@ impl Tasks {
     /// Returns the statistics of an agent; at the limit, the agent idle for the longest time is
     /// evicted.
     pub(super) fn record_mut(&mut self, agent: &Name) -> &mut TaskRecord {
-        if self.records.len() >= Self::MAX_AGENTS && !self.records.contains_key(agent) {
-            let idle_agents = self.records.iter().filter(|(_, record)| record.in_flight == 0);
-            let oldest =
-                idle_agents.min_by_key(|(_, record)| record.last).map(|(name, _)| name.clone());
-            if let Some(oldest) = oldest {
-                self.records.remove(&oldest);
-            }
+        let needs_room =
+            self.records.len() >= Self::MAX_AGENTS && !self.records.contains_key(agent);
+        if needs_room && let Some(idle_agent) = self.longest_idle_agent() {
+            self.records.remove(&idle_agent);
         }
+
         self.records.entry(agent.clone()).or_default()
+    }
+
+    /// Returns the agent that has been without a task for the longest time.
+    fn longest_idle_agent(&self) -> Option<Name> {
+        self.records
+            .iter()
+            .filter(|(_, record)| record.in_flight == 0)
+            .min_by_key(|(_, record)| record.last)
+            .map(|(name, _)| name.clone())
     }
 }

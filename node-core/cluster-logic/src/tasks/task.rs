@@ -1,4 +1,9 @@
 //! Task, from submission to end.
+//!
+//! A submitter describes its work as a [`NewTask`], which becomes a [`Task`] once the Raft log has
+//! accepted it. Each assignment to an agent is an *attempt*; after a lost attempt, the task is
+//! queued again. Deadlines and delays use the *Raft clock*, the leader's time in nanoseconds that
+//! log entries carry, so that all nodes agree on them.
 
 use std::{
     cmp::Reverse,
@@ -49,7 +54,7 @@ pub struct NewTask {
     pub signature: Option<Box<JobSignature>>,
 }
 
-/// Position of a job in a map: the jobs of one map.
+/// Position of a job in a map, which runs one command for many inputs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct MapPosition {
     /// Id of the map: its start in milliseconds since 1970, by the clock of the submitter.
@@ -61,7 +66,7 @@ pub struct MapPosition {
 }
 
 impl NewTask {
-    /// Default timeout of an attempt: two minutes. The host stops a hanging agent after one minute
+    /// Default timeout of an attempt: two minutes. A node stops a hanging agent after one minute
     /// by default, so the next attempt does not overlap with the previous one.
     pub const TIMEOUT_MS: u64 = 120_000;
     /// Maximum timeout of an attempt: 30 days, as long as a job may run.
@@ -78,10 +83,18 @@ impl NewTask {
     /// Returns the approximate size in bytes.
     #[must_use]
     pub fn size(&self) -> usize {
-        let check = self.check.as_ref().map_or(0, String::len);
-        let template = self.signature.as_ref().and_then(|signature| signature.template.as_ref());
-        let params = self.payload.params_size() + template.map_or(0, TaskPayload::params_size);
-        self.queue.size() + self.payload.method().len() + params + check
+        let mut size = self.queue.size() + self.payload.method().len() + self.payload.params_size();
+
+        if let Some(check) = &self.check {
+            size += check.len();
+        }
+        if let Some(signature) = &self.signature
+            && let Some(template) = &signature.template
+        {
+            size += template.params_size();
+        }
+
+        size
     }
 }
 
@@ -106,7 +119,8 @@ pub struct Task {
     pub schema_mismatches: u32,
     /// Constraint on the agent of the next attempt.
     pub prefers: Option<Preference>,
-    /// Prices of attempts that may still succeed; after completion, of the successful attempt.
+    /// Prices by attempt number, for the attempts that may still succeed. After the completion,
+    /// only the price of the successful attempt is left.
     pub prices: BTreeMap<u32, Price>,
     pub state: TaskState,
     /// Agents that cannot do the open task.
@@ -177,17 +191,26 @@ impl Task {
         match &self.state {
             TaskState::Running { agent: assignee, .. } => assignee == agent,
             TaskState::Queued { .. } => {
-                self.prefers.as_ref() == Some(&Preference::Same(agent.clone()))
+                matches!(&self.prefers, Some(Preference::Same(preferred)) if preferred == agent)
             }
             TaskState::Ended { .. } => false,
         }
     }
 
+    /// Returns the Raft clock at which `attempt` was assigned to `agent`; `None` unless exactly
+    /// that attempt is running.
+    pub(super) fn running_since(&self, attempt: u32, agent: &Name) -> Option<u64> {
+        let TaskState::Running { agent: assignee, since } = &self.state else { return None };
+        if self.attempt == attempt && assignee == agent { Some(*since) } else { None }
+    }
+
     /// Returns the agent whose lease on the task may still be valid at `clock`. Only that agent may
     /// get the next attempt.
     pub(super) fn lease_holder(&self, clock: u64) -> Option<&Name> {
-        let Some(Preference::Same(agent)) = &self.prefers else { return None };
-        (clock < self.held_until).then_some(agent)
+        match &self.prefers {
+            Some(Preference::Same(agent)) if clock < self.held_until => Some(agent),
+            _ => None,
+        }
     }
 
     /// Returns `true` if the task waits for an agent or a node.
@@ -223,6 +246,7 @@ impl Task {
             TaskState::Queued { last, .. } => last.as_ref().map_or(0, String::len),
             TaskState::Running { .. } | TaskState::Ended { .. } => 0,
         };
+
         self.spec.size() + state_size
     }
 
@@ -240,9 +264,11 @@ impl Task {
             TaskState::Running { .. } => self.prices.get(&self.attempt),
             TaskState::Ended { .. } => self.prices.values().next(),
         };
+
         price.map(|price| price.amount)
     }
 
+    /// Returns the key by which the task is ordered among the waiting tasks of its queue.
     pub(super) fn urgency(&self, id: u64) -> Urgency {
         (Reverse(self.spec.priority), self.expires.unwrap_or(u64::MAX), id)
     }

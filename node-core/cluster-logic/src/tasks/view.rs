@@ -1,4 +1,8 @@
 //! API views of tasks, queues and agents.
+//!
+//! The panel and the command line show tasks in these forms. Any node can build them from its copy
+//! of the cluster state. The functions take the current Raft `clock` in nanoseconds, and report
+//! times relative to it.
 
 use std::collections::BTreeMap;
 
@@ -210,64 +214,63 @@ impl TaskView {
     /// Returns the view of a task at `clock`.
     #[must_use]
     pub fn new(id: u64, task: &Task, clock: u64) -> Self {
-        let Task { spec: submission, by, at, accepted, expires, attempt, failures, state, .. } =
-            task;
-        let mut agent = None;
-        let mut end = clock;
-        let mut value = None;
-        let mut reason = None;
-        let phase = match state {
-            TaskState::Queued { last, .. } => {
-                reason.clone_from(last);
-                TaskPhase::Queued
-            }
-            TaskState::Running { agent: current_agent, .. } => {
-                agent = Some(current_agent.clone());
-                TaskPhase::Running
-            }
-            TaskState::Ended { ending, agent: last_agent, at } => {
-                agent.clone_from(last_agent);
-                end = *at;
-                match ending {
-                    TaskEnd::Done { value: Some(result) } => {
-                        value = result.to_json();
-                        TaskPhase::Done
-                    }
-                    TaskEnd::Done { value: None } => {
-                        reason = Some("its result is no longer kept".to_owned());
-                        TaskPhase::Done
-                    }
-                    TaskEnd::Failed(failure) => {
-                        reason = Some(failure.to_string());
-                        TaskPhase::Failed
-                    }
-                    TaskEnd::Expired => TaskPhase::Expired,
-                    TaskEnd::Cancelled => TaskPhase::Cancelled,
-                }
-            }
+        let submission = &task.spec;
+
+        let (agent, elapsed_until) = match &task.state {
+            TaskState::Queued { .. } => (None, clock),
+            TaskState::Running { agent, .. } => (Some(agent.clone()), clock),
+            TaskState::Ended { agent, at, .. } => (agent.clone(), *at),
         };
-        let deadline = expires.filter(|_| !task.is_over());
+        let value = match &task.state {
+            TaskState::Ended { ending: TaskEnd::Done { value: Some(value) }, .. } => {
+                value.to_json()
+            }
+            _ => None,
+        };
+        let deadline = if task.is_over() { None } else { task.expires };
+
         Self {
             task: id,
             queue: submission.queue.to_string(),
             is_job: submission.queue.is_job(),
             method: submission.payload.method().to_owned(),
             priority: submission.priority,
-            state: phase,
+            state: task.phase(),
             agent,
-            attempt: *attempt,
-            failures: *failures,
+            attempt: task.attempt,
+            failures: task.failures,
             attempts: submission.attempts,
-            by: *by,
+            by: task.by,
             session: submission.session.clone(),
-            at: *at,
+            at: task.at,
             remaining_ms: deadline.map(|expires| expires.saturating_sub(clock) / 1_000_000),
-            elapsed_ms: end.saturating_sub(*accepted) / 1_000_000,
+            elapsed_ms: elapsed_until.saturating_sub(task.accepted) / 1_000_000,
             value,
-            reason,
+            reason: reason_for(&task.state),
             pay: submission.pay.as_ref().map(|pay| pay.max),
             price: task.price(),
         }
+    }
+}
+
+/// Explains why a task is queued again, or why it has no result.
+fn reason_for(state: &TaskState) -> Option<String> {
+    match state {
+        TaskState::Queued { last, .. } => last.clone(),
+        TaskState::Running { .. } => None,
+        TaskState::Ended { ending, .. } => match ending {
+            TaskEnd::Done { value: None } => Some("its result is no longer kept".to_owned()),
+            TaskEnd::Failed(failure) => Some(failure.to_string()),
+            TaskEnd::Done { value: Some(_) } | TaskEnd::Expired | TaskEnd::Cancelled => None,
+        },
+    }
+}
+
+impl TaskFilter {
+    /// Returns `true` if `task` has the requested queue and state.
+    fn matches(&self, task: &Task) -> bool {
+        self.queue.as_ref().is_none_or(|queue| task.spec.queue == *queue)
+            && self.state.is_none_or(|state| task.phase() == state)
     }
 }
 
@@ -298,10 +301,17 @@ impl Tasks {
         if let Some(task) = ids.iter().find(|id| !self.was_accepted(**id)) {
             return Err(TaskError::UnknownTask { task: *task });
         }
-        let (retained_ids, evicted) =
-            ids.iter().partition::<Vec<u64>, _>(|id| self.get(**id).is_some());
-        let view = |id: &u64| Some(TaskView::new(*id, self.get(*id)?, clock));
-        Ok(TasksWaited { tasks: retained_ids.iter().filter_map(view).collect(), evicted })
+
+        let mut tasks = Vec::new();
+        let mut evicted = Vec::new();
+        for &id in ids {
+            match self.get(id) {
+                Some(task) => tasks.push(TaskView::new(id, task, clock)),
+                None => evicted.push(id),
+            }
+        }
+
+        Ok(TasksWaited { tasks, evicted })
     }
 
     /// Returns the view of one task at `clock`.
@@ -317,21 +327,24 @@ impl Tasks {
     /// Returns the tasks that match `filter` at `clock`, the newest first.
     #[must_use]
     pub fn page(&self, filter: &TaskFilter, clock: u64) -> TaskPage {
-        let TaskFilter { queue, state, before, limit } = filter;
-        let matches_filter = |task: &Task| {
-            queue.as_ref().is_none_or(|queue| task.spec.queue == *queue)
-                && state.is_none_or(|state| task.phase() == state)
-        };
-        let id_range = ..before.unwrap_or(u64::MAX);
-        let mut matching_tasks =
-            self.tasks.range(id_range).rev().filter(|(_, task)| matches_filter(task));
-        let tasks: Vec<TaskView> = matching_tasks
-            .by_ref()
-            .take(*limit)
-            .map(|(id, task)| TaskView::new(*id, task, clock))
-            .collect();
-        let has_more = matching_tasks.next().is_some();
-        let next = tasks.last().filter(|_| has_more).map(|task| task.task);
+        let mut tasks: Vec<TaskView> = Vec::new();
+        let mut next = None;
+
+        let before = filter.before.unwrap_or(u64::MAX);
+        for (id, task) in self.tasks.range(..before).rev() {
+            if !filter.matches(task) {
+                continue;
+            }
+
+            // A match beyond the limit means that there is another page.
+            if tasks.len() == filter.limit {
+                next = tasks.last().map(|view| view.task);
+                break;
+            }
+
+            tasks.push(TaskView::new(*id, task, clock));
+        }
+
         TaskPage { tasks, next, open: saturating_u32(self.open_count()) }
     }
 
@@ -342,6 +355,7 @@ impl Tasks {
             self.open_by_queue.keys().chain(self.queue_strategies.keys()).cloned().collect();
         let recent_tasks = self.tasks.values().rev().take(100);
         queues.extend(recent_tasks.map(|task| task.spec.queue.clone()));
+
         queues.sort_unstable();
         queues.dedup();
         queues
@@ -356,87 +370,118 @@ impl Tasks {
         candidates: &BTreeMap<Queue, Vec<TaskCandidate>>,
         limits: LoadLimits,
     ) -> BalancerView {
-        let queue_view = |(queue, agents): (&Queue, &Vec<TaskCandidate>)| {
-            let queue_tasks = self.open_tasks_of(queue);
-            let first_task =
-                queue_tasks.and_then(|queue_tasks| self.get(queue_tasks.waiting().next()?));
-            let mut pool = Pool::new(self.strategy(queue), limits.for_queue(queue));
-            let other_class_jobs = self.jobs_of_other_classes(queue);
-            for candidate in agents {
-                let worker = worker(self, clock, candidate)
-                    .with_extra_room(other_class_jobs.get(&candidate.agent));
-                pool.set(&candidate.agent, worker);
-            }
-            let stuck = first_task
-                .and_then(|task| select_agent(&mut pool, &mut RandomSource::new(0), task).err());
-            QueueView {
-                queue: queue.to_string(),
-                is_job: queue.is_job(),
-                strategy: self.strategy(queue),
-                own: self.queue_strategies.contains_key(queue),
-                waiting: saturating_u32(
-                    queue_tasks.map_or(0, |queue_tasks| queue_tasks.waiting().len()),
-                ),
-                running: saturating_u32(
-                    queue_tasks.map_or(0, |queue_tasks| queue_tasks.running().len()),
-                ),
-                agents: saturating_u32(agents.len()),
-                stuck: stuck.map(Into::into),
-            }
-        };
+        let queues = candidates
+            .iter()
+            .map(|(queue, agents)| self.queue_view(clock, queue, agents, limits))
+            .collect();
         let strategies = StrategyKind::ALL.iter().map(|kind| StrategyView {
             strategy: *kind,
             label: kind.label().to_owned(),
             description: kind.description().to_owned(),
         });
+
         BalancerView {
             strategy: self.strategy,
             max_in_flight: limits.in_flight,
-            queues: candidates.iter().map(queue_view).collect(),
+            queues,
             agents: self.loads(clock, candidates, limits),
             strategies: strategies.collect(),
         }
     }
 
+    /// Returns the view of a queue whose tasks `agents` can do.
+    fn queue_view(
+        &self,
+        clock: u64,
+        queue: &Queue,
+        agents: &[TaskCandidate],
+        limits: LoadLimits,
+    ) -> QueueView {
+        let (waiting, running) = match self.open_tasks_of(queue) {
+            Some(open_tasks) => (open_tasks.waiting().len(), open_tasks.running().len()),
+            None => (0, 0),
+        };
+
+        QueueView {
+            queue: queue.to_string(),
+            is_job: queue.is_job(),
+            strategy: self.strategy(queue),
+            own: self.queue_strategies.contains_key(queue),
+            waiting: saturating_u32(waiting),
+            running: saturating_u32(running),
+            agents: saturating_u32(agents.len()),
+            stuck: self.stuck_reason(clock, queue, agents, limits),
+        }
+    }
+
+    /// Returns the reason why the most urgent task of a queue gets no agent; `None` if it would get
+    /// an agent, or if no task waits.
+    fn stuck_reason(
+        &self,
+        clock: u64,
+        queue: &Queue,
+        agents: &[TaskCandidate],
+        limits: LoadLimits,
+    ) -> Option<Stuck> {
+        let first_id = self.open_tasks_of(queue)?.waiting().next()?;
+        let first_task = self.get(first_id)?;
+
+        // Another node may dispatch this queue, so the selection is tried on a temporary pool.
+        let mut pool = Pool::new(self.strategy(queue), limits.for_queue(queue));
+        let other_class_jobs = self.jobs_of_other_classes(queue);
+        for candidate in agents {
+            let other_jobs = other_class_jobs.get(&candidate.agent).copied().unwrap_or(0);
+            pool.set(&candidate.agent, worker(self, clock, candidate).with_extra_room(other_jobs));
+        }
+
+        let selection = select_agent(&mut pool, &mut RandomSource::new(0), first_task);
+        selection.err().map(Stuck::from)
+    }
+
+    /// Returns the loads of all candidates and of all agents that had a task, ordered by name.
     fn loads(
         &self,
         clock: u64,
         candidates: &BTreeMap<Queue, Vec<TaskCandidate>>,
         limits: LoadLimits,
     ) -> Vec<AgentLoadView> {
-        let candidates_by_name: BTreeMap<&Name, (&TaskCandidate, LoadLimits)> = candidates
-            .iter()
-            .flat_map(|(queue, agents)| {
-                agents.iter().map(move |candidate| (candidate, limits.for_queue(queue)))
-            })
-            .map(|(candidate, limits)| (&candidate.agent, (candidate, limits)))
-            .collect();
-        let former_agents =
-            self.records.keys().filter(|name| !candidates_by_name.contains_key(name));
-        let names = candidates_by_name.keys().copied().chain(former_agents);
-        let mut loads: Vec<AgentLoadView> = names
-            .map(|name| {
-                let record = self.record(name);
-                let (candidate, limits) = candidates_by_name.get(name).copied().unzip();
-                let worker = candidate.map(|candidate| worker(self, clock, candidate));
-                let is_full = |worker| limits.is_some_and(|limits| !limits.admit(&worker));
-                AgentLoadView {
-                    agent: name.clone(),
-                    node: candidate.map(|candidate| candidate.node),
-                    in_flight: record.in_flight,
-                    latency_us: record.latency.map(|latency| latency.value(clock)),
-                    assigned: record.assigned,
-                    done: record.done,
-                    failed: record.failed,
-                    overloaded: worker.is_some_and(is_full),
-                    pace_us: record.interval_us(clock),
-                    ask_thousandths: worker
-                        .and_then(|worker| Some(worker.task_price()?.thousandths())),
-                }
-            })
-            .collect();
-        loads.sort_by(|a, b| a.agent.cmp(&b.agent));
-        loads
+        // An agent that serves several queues is shown with the limits of the last of them.
+        let mut loads: BTreeMap<&Name, AgentLoadView> = BTreeMap::new();
+        for (queue, agents) in candidates {
+            for candidate in agents {
+                let worker = worker(self, clock, candidate);
+                let load = AgentLoadView {
+                    node: Some(candidate.node),
+                    overloaded: !limits.for_queue(queue).admit(&worker),
+                    ask_thousandths: worker.task_price().map(|price| price.thousandths()),
+                    ..self.recorded_load(clock, &candidate.agent)
+                };
+                loads.insert(&candidate.agent, load);
+            }
+        }
+
+        for agent in self.records.keys() {
+            loads.entry(agent).or_insert_with(|| self.recorded_load(clock, agent));
+        }
+
+        loads.into_values().collect()
+    }
+
+    /// Returns the part of an agent's load that follows from the log, without any data of its node.
+    fn recorded_load(&self, clock: u64, agent: &Name) -> AgentLoadView {
+        let record = self.record(agent);
+        AgentLoadView {
+            agent: agent.clone(),
+            node: None,
+            in_flight: record.in_flight,
+            latency_us: record.latency.map(|latency| latency.value(clock)),
+            assigned: record.assigned,
+            done: record.done,
+            failed: record.failed,
+            overloaded: false,
+            pace_us: record.interval_us(clock),
+            ask_thousandths: None,
+        }
     }
 }
 

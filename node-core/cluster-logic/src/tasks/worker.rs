@@ -1,4 +1,8 @@
 //! Agent as a candidate for a task.
+//!
+//! In each round, the dispatcher describes every capable agent as an [`AgentWorker`], from the
+//! statistics in the log and the report of the agent's node. [`LoadLimits`] decides whether the
+//! agent may take another task at all, and a strategy compares the agents that may.
 
 use covey_types::{
     credits::{Ask, Cost},
@@ -13,6 +17,7 @@ use crate::settings::Values;
 /// Load, speed and price of an agent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct AgentWorker {
+    /// Number of tasks that the agent is working on, over all queues.
     pub in_flight: u32,
     /// Latency per task in microseconds; `None` before the first completed task.
     pub latency_us: Option<u64>,
@@ -50,19 +55,17 @@ pub struct NodeLoad {
 impl AgentWorker {
     /// Returns the agent with its room increased by `other_class_jobs`. These jobs count as in
     /// flight, but occupy no slot of this queue's class.
-    pub(super) fn with_extra_room(self, other_class_jobs: Option<&u32>) -> Self {
-        let other_class_jobs = other_class_jobs.copied().unwrap_or(0);
+    pub(super) fn with_extra_room(self, other_class_jobs: u32) -> Self {
         Self { room: self.room.map(|room| room.saturating_add(other_class_jobs)), ..self }
     }
 
     /// Returns the agent with the CPU usage of its node capped at the limit. The node then counts
     /// as busy, and is still admitted.
-    pub(super) fn within_cpu_limit(self, limits: LoadLimits) -> Self {
-        let cap = |load: NodeLoad| NodeLoad {
-            cpu_percent: load.cpu_percent.min(limits.cpu_percent),
-            ..load
-        };
-        Self { node_load: self.node_load.map(cap), ..self }
+    pub(super) fn within_cpu_limit(mut self, limits: LoadLimits) -> Self {
+        if let Some(load) = &mut self.node_load {
+            load.cpu_percent = load.cpu_percent.min(limits.cpu_percent);
+        }
+        self
     }
 
     /// Returns the price of one more task: the ask for the time until its completion, after the
@@ -70,8 +73,10 @@ impl AgentWorker {
     #[must_use]
     pub fn task_price(&self) -> Option<Cost> {
         let bid = self.bid?;
-        let pace = self.pace_us?;
-        Some(bid.ask.cost_of(pace.saturating_mul(u64::from(self.in_flight) + 1)))
+        let pace_us = self.pace_us?;
+
+        let until_completion_us = pace_us.saturating_mul(u64::from(self.in_flight) + 1);
+        Some(bid.ask.cost_of(until_completion_us))
     }
 }
 
@@ -117,10 +122,9 @@ impl LoadLimits {
     /// Returns `true` if the node of the agent is not too busy for tasks.
     #[must_use]
     pub fn has_spare_capacity(&self, worker: &AgentWorker) -> bool {
-        worker.node_load.is_none_or(|node_load| {
-            node_load.cpu_percent <= self.cpu_percent
-                && node_load.memory_percent <= self.memory_percent
-        })
+        // A node whose load is unknown is not held back.
+        let Some(load) = worker.node_load else { return true };
+        load.cpu_percent <= self.cpu_percent && load.memory_percent <= self.memory_percent
     }
 }
 

@@ -1,4 +1,7 @@
 //! Commands of workflows, and their errors.
+//!
+//! Commands only start and cancel workflows. Progress needs no command, because it follows from
+//! the log entries that end the workflow's tasks.
 
 use covey_types::ids::Name;
 use serde::{Deserialize, Serialize};
@@ -9,7 +12,7 @@ use super::WorkflowPlan;
 /// Command that changes workflows.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum WorkflowCommand {
-    /// Starts a workflow. An ended one of the same name is replaced.
+    /// Starts a workflow. An ended workflow of the same name is replaced.
     Start { name: Name, plan: Box<WorkflowPlan> },
     /// Stops the running steps, then undoes all effects.
     Cancel { name: Name },

@@ -1,11 +1,21 @@
 //! State machine of all workflows.
+//!
+//! The cluster state calls [`Workflows::apply`] for commands, and [`Workflows::settle`] after an
+//! entry that may have ended tasks. This file finds the affected workflows and keeps their number
+//! bounded. The decisions within one workflow are in `progress.rs`.
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use covey_types::{event::EventKind, ids::Name};
+use covey_types::{
+    event::EventKind,
+    ids::{Name, NodeId},
+};
 use serde::{Deserialize, Serialize};
 
-use super::{Workflow, WorkflowCommand, WorkflowError, WorkflowPhase, progress::TaskWriter};
+use super::{
+    Workflow, WorkflowCommand, WorkflowError, WorkflowPhase,
+    progress::{StopMode, TaskWriter},
+};
 use crate::tasks::{ApplyContext, Task, Tasks};
 
 /// Running workflows, and the latest ended ones.
@@ -42,20 +52,13 @@ impl Workflows {
     ) -> Result<(), WorkflowError> {
         match command {
             WorkflowCommand::Start { name, plan } => {
-                if self.get(&name).is_some_and(|workflow| !workflow.is_over()) {
-                    return Err(WorkflowError::Running { name });
-                }
-                let running = || self.iter().filter(|workflow| !workflow.is_over());
-                if running().count() >= Self::CAPACITY {
-                    return Err(WorkflowError::Full { capacity: Self::CAPACITY });
-                }
-                let of_proposer = running().filter(|workflow| workflow.owner == context.by);
-                if of_proposer.count() >= Self::OWNER_CAPACITY {
-                    return Err(WorkflowError::OwnerFull { capacity: Self::OWNER_CAPACITY });
-                }
+                self.check_start(&name, context.by)?;
                 let steps = plan.check(tasks)?;
+
                 let workflow = Workflow::new(name.clone(), context, *plan, steps);
                 self.workflows.insert(name.clone(), workflow);
+
+                // Even without a change, the update begins the first steps.
                 self.update(&name, context, tasks, events, |_, _| {});
             }
             WorkflowCommand::Withdraw { name }
@@ -64,19 +67,38 @@ impl Workflows {
                 return Err(WorkflowError::NotStarter { name });
             }
             WorkflowCommand::Cancel { name } | WorkflowCommand::Withdraw { name } => {
-                match self.get(&name) {
-                    None => return Err(WorkflowError::Unknown { name }),
-                    Some(workflow) if workflow.is_over() => {
-                        return Err(WorkflowError::Ended { name });
-                    }
-                    Some(_) => {}
-                }
-                let stop = |workflow: &mut Workflow, tasks: &mut TaskWriter<'_>| {
-                    workflow.stop("cancelled", true, tasks);
+                let Some(workflow) = self.get(&name) else {
+                    return Err(WorkflowError::Unknown { name });
                 };
-                self.update(&name, context, tasks, events, stop);
+                if workflow.is_over() {
+                    return Err(WorkflowError::Ended { name });
+                }
+
+                self.update(&name, context, tasks, events, |workflow, writer| {
+                    workflow.stop("cancelled", StopMode::CancelAll, writer);
+                });
             }
         }
+
+        Ok(())
+    }
+
+    /// Checks that `name` is free, and that there is room for another workflow of `owner`.
+    fn check_start(&self, name: &Name, owner: NodeId) -> Result<(), WorkflowError> {
+        if self.get(name).is_some_and(|workflow| !workflow.is_over()) {
+            return Err(WorkflowError::Running { name: name.clone() });
+        }
+
+        let running: Vec<&Workflow> = self.iter().filter(|workflow| !workflow.is_over()).collect();
+        if running.len() >= Self::CAPACITY {
+            return Err(WorkflowError::Full { capacity: Self::CAPACITY });
+        }
+
+        let owned_count = running.iter().filter(|workflow| workflow.owner == owner).count();
+        if owned_count >= Self::OWNER_CAPACITY {
+            return Err(WorkflowError::OwnerFull { capacity: Self::OWNER_CAPACITY });
+        }
+
         Ok(())
     }
 
@@ -92,18 +114,28 @@ impl Workflows {
         if self.open.is_empty() && self.stalled.is_empty() {
             return;
         }
-        let stalled = self.stalled.iter().map(|name| (name.clone(), Vec::new()));
-        let mut ended_by_workflow: BTreeMap<Name, Vec<u64>> = stalled.collect();
-        for id in candidates.iter().filter(|id| tasks.get(**id).is_none_or(Task::is_over)) {
-            if let Some(name) = self.open.remove(id) {
+
+        // The end of any task makes room, so stalled workflows try again without an end of their
+        // own.
+        let mut ended_by_workflow: BTreeMap<Name, Vec<u64>> = BTreeMap::new();
+        for name in &self.stalled {
+            ended_by_workflow.insert(name.clone(), Vec::new());
+        }
+
+        for id in candidates {
+            // A missing task has been evicted, which happens only after its end.
+            let has_ended = tasks.get(*id).is_none_or(Task::is_over);
+            if has_ended && let Some(name) = self.open.remove(id) {
                 ended_by_workflow.entry(name).or_default().push(*id);
             }
         }
+
         for (name, ended_tasks) in ended_by_workflow {
-            let end_tasks = |workflow: &mut Workflow, tasks: &mut TaskWriter<'_>| {
-                ended_tasks.iter().for_each(|id| workflow.end_task(*id, tasks));
-            };
-            self.update(&name, context, tasks, events, end_tasks);
+            self.update(&name, context, tasks, events, |workflow, writer| {
+                for id in ended_tasks {
+                    workflow.end_task(id, writer);
+                }
+            });
         }
     }
 
@@ -129,15 +161,23 @@ impl Workflows {
         change: impl FnOnce(&mut Workflow, &mut TaskWriter<'_>),
     ) {
         let Some(workflow) = self.workflows.get_mut(name) else { return };
+
+        // The tasks of a workflow belong to its owner, whichever node proposed this entry.
         let context = ApplyContext { by: workflow.owner, ..context };
-        let mut tasks = TaskWriter { context, tasks, submitted: Vec::new() };
-        change(workflow, &mut tasks);
-        if workflow.advance(&mut tasks) {
+        let mut writer = TaskWriter { context, tasks, submitted: Vec::new() };
+        change(workflow, &mut writer);
+
+        let has_submitted_all = workflow.advance(&mut writer);
+        if has_submitted_all {
             self.stalled.remove(name);
         } else {
             self.stalled.insert(name.clone());
         }
-        self.open.extend(tasks.submitted.into_iter().map(|id| (id, name.clone())));
+
+        for id in writer.submitted {
+            self.open.insert(id, name.clone());
+        }
+
         if workflow.is_over() {
             events.push(end_event(workflow));
             // Tasks that the workflow cancelled are still listed in `open`.
@@ -148,11 +188,14 @@ impl Workflows {
 
     /// Removes the ended workflows beyond [`Self::MAX_ENDED`], the oldest first.
     fn evict_ended(&mut self) {
-        let mut ended: Vec<(u64, Name)> = self
-            .iter()
-            .filter_map(|workflow| Some((workflow.ended?, workflow.name.clone())))
-            .collect();
+        let mut ended = Vec::new();
+        for workflow in self.iter() {
+            if let Some(ended_at) = workflow.ended {
+                ended.push((ended_at, workflow.name.clone()));
+            }
+        }
         ended.sort_unstable();
+
         let excess = ended.len().saturating_sub(Self::MAX_ENDED);
         for (_, name) in ended.into_iter().take(excess) {
             self.workflows.remove(&name);
@@ -160,12 +203,13 @@ impl Workflows {
     }
 }
 
+/// Returns the event that reports the end of a workflow.
 fn end_event(workflow: &Workflow) -> EventKind {
     let name = workflow.name.clone();
     match &workflow.reason {
         Some(reason) if workflow.phase == WorkflowPhase::Failed => {
             EventKind::WorkflowFailed { workflow: name, reason: reason.clone() }
         }
-        Some(_) | None => EventKind::WorkflowDone { workflow: name },
+        _ => EventKind::WorkflowDone { workflow: name },
     }
 }

@@ -1,4 +1,9 @@
 //! Steps of a workflow, and their checks.
+//!
+//! A plan describes what a workflow is to do, and does not change while the workflow runs. A step
+//! *needs* the steps that it lists, and also the steps that its condition or its references
+//! (`${STEP.field}`) name. Before a workflow starts, these dependencies are collected, and a plan
+//! with an unknown step or a cycle is rejected.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -10,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{
     StepRun, WorkflowError,
-    reference::{ITEM, find, find_in_payload, is_name_char, split},
+    reference::{ITEM, find, find_in_payload, is_name_char, root_name},
 };
 use crate::tasks::{JobTerms, NewTask, Tasks};
 
@@ -65,64 +70,76 @@ impl WorkflowPlan {
         self.steps.values().flat_map(StepPlan::tasks).any(|task| task.queue.is_job())
     }
 
-    /// Gives the tasks of all steps the name of their workflow, and returns each with the use that
-    /// the workflow may make of it.
+    /// Prepares the tasks of all steps for signing: gives each task the name of its workflow, and
+    /// returns it with the terms under which the workflow may fill it in and start it.
     pub(crate) fn templates(&mut self, workflow: &Name) -> Vec<(&mut NewTask, JobTerms)> {
         let names: BTreeSet<String> = self.steps.keys().cloned().collect();
+
         let mut templates = Vec::new();
         for step in self.steps.values_mut() {
-            let has_list = step.each.is_some();
+            // A task gets the files of the steps that it needs. An undo gets no files.
             let has_needs = !step.needs.is_empty() || !step.referenced_steps().is_disjoint(&names);
-            let parts = if has_list { Tasks::MAX_SUBMISSION } else { 1 };
-            let parts = u32::try_from(parts).unwrap_or(u32::MAX);
-            let max_tasks = parts.saturating_mul(step.retries.saturating_add(1));
-            let undo = step.undo.iter_mut().map(|undo| (undo, false));
-            for (task, takes_files) in undo.chain([(&mut step.task, has_needs)]) {
-                task.session = Some(workflow.clone());
-                let references = find_in_payload(&task.payload)
-                    .iter()
-                    .map(|reference| split(reference).0.to_owned())
-                    .filter(|name| names.contains(name) || has_list && name == ITEM)
-                    .collect();
-                let max_starts = Some(max_tasks.saturating_mul(task.attempts));
-                let terms = JobTerms { max_starts, references, takes_files, ..JobTerms::default() };
-                templates.push((task, terms));
+            let task_terms = JobTerms { takes_files: has_needs, ..step.terms(&step.task, &names) };
+            let undo_terms = step.undo.as_ref().map(|undo| step.terms(undo, &names));
+
+            if let Some(undo) = &mut step.undo
+                && let Some(terms) = undo_terms
+            {
+                undo.session = Some(workflow.clone());
+                templates.push((undo, terms));
             }
+
+            step.task.session = Some(workflow.clone());
+            templates.push((&mut step.task, task_terms));
         }
+
         templates
     }
 
     /// Checks the plan, and returns the initial state of each step.
     pub(super) fn check(&self, tasks: &Tasks) -> Result<BTreeMap<String, StepRun>, WorkflowError> {
-        let invalid = |place: &str, reason| WorkflowError::Invalid { place: place.into(), reason };
-        let invalid_step = |name: &str, reason| invalid(&format!("step {name}"), reason);
-        let count = self.steps.len();
-        let max = Self::MAX_STEPS;
-        if !(1..=max).contains(&count) {
-            return Err(invalid("steps", format!("a workflow has 1 to {max} steps, not {count}")));
-        }
-        let bytes: usize = self.steps.values().map(StepPlan::size).sum();
-        if bytes > Self::MAX_SIZE {
-            let reason = format!("{bytes} bytes, and the limit is {}", Self::MAX_SIZE);
-            return Err(invalid("steps", reason));
-        }
+        self.check_size()
+            .map_err(|reason| WorkflowError::Invalid { place: "steps".to_owned(), reason })?;
+
         let mut needs = BTreeMap::new();
         for (name, step) in &self.steps {
-            let step_needs = self.check_step(name.as_str(), step, tasks);
-            needs.insert(name.as_str(), step_needs.map_err(|reason| invalid_step(name, reason))?);
+            let step_needs =
+                self.check_step(name, step, tasks).map_err(|reason| invalid_step(name, reason))?;
+            needs.insert(name.as_str(), step_needs);
         }
+
         let layers = assign_layers(&needs);
-        if let Some(name) = needs.keys().find(|name| !layers.contains_key(*name)) {
-            let reason = "the step would wait for itself through the steps that it needs";
-            return Err(invalid_step(name, reason.to_owned()));
-        }
         let referenced: BTreeSet<String> =
             self.steps.values().flat_map(StepPlan::referenced_steps).collect();
-        let step = |(name, needs): (&str, BTreeSet<String>)| {
-            let layer = layers.get(name).copied().unwrap_or_default();
-            (name.to_owned(), StepRun::new(layer, needs, referenced.contains(name)))
-        };
-        Ok(needs.into_iter().map(step).collect())
+
+        let mut runs = BTreeMap::new();
+        for (name, step_needs) in needs {
+            // Only a cycle leaves a step without a layer.
+            let Some(&layer) = layers.get(name) else {
+                let reason = "the step would wait for itself through the steps that it needs";
+                return Err(invalid_step(name, reason.to_owned()));
+            };
+
+            let is_used = referenced.contains(name);
+            runs.insert(name.to_owned(), StepRun::new(layer, step_needs, is_used));
+        }
+
+        Ok(runs)
+    }
+
+    /// Checks the number of steps, and their total size (E5).
+    fn check_size(&self) -> Result<(), String> {
+        let count = self.steps.len();
+        if !(1..=Self::MAX_STEPS).contains(&count) {
+            return Err(format!("a workflow has 1 to {} steps, not {count}", Self::MAX_STEPS));
+        }
+
+        let bytes: usize = self.steps.values().map(StepPlan::size).sum();
+        if bytes > Self::MAX_SIZE {
+            return Err(format!("{bytes} bytes, and the limit is {}", Self::MAX_SIZE));
+        }
+
+        Ok(())
     }
 
     /// Checks a step, and returns all steps that end before it begins.
@@ -140,41 +157,64 @@ impl WorkflowPlan {
                 "a name has 1 to {max} letters, digits, '_' or '-', and is not {ITEM:?}"
             ));
         }
+
         if step.retries > Self::MAX_RETRIES {
             return Err(format!("`retries` is at most {}", Self::MAX_RETRIES));
         }
+
         for task in step.tasks() {
             if task.pay.is_some() || task.key.is_some() {
                 return Err("tasks of workflows have no payment and no key".to_owned());
             }
             tasks.check_one(task).map_err(|error| error.to_string())?;
         }
+
+        let needs = self.dependencies(name, step);
+        if let Some(missing) = needs.iter().find(|need| !self.steps.contains_key(*need)) {
+            return Err(format!("there is no step {missing}"));
+        }
+
+        Ok(needs)
+    }
+
+    /// Returns the names that the step `name` lists as needs, tests in its condition, or refers to.
+    fn dependencies(&self, name: &str, step: &StepPlan) -> BTreeSet<String> {
         let mut needs = step.needs.clone();
-        needs.extend(step.condition.as_ref().map(|condition| condition.step().to_owned()));
-        // The undo may refer to the result of its own step, which is no dependency.
-        let undo = step.undo.iter().flat_map(|undo| find_in_payload(&undo.payload));
-        for reference in step.references().chain(undo.filter(|text| split(text).0 != name)) {
-            let (dependency, _) = split(&reference);
+        if let Some(condition) = &step.condition {
+            needs.insert(condition.step().to_owned());
+        }
+
+        // The undo may refer to the result of its own step, which is not a dependency.
+        let mut undo_references = step.undo_references();
+        undo_references.retain(|reference| root_name(reference) != name);
+
+        for reference in step.references().into_iter().chain(undo_references) {
+            let dependency = root_name(&reference);
             if dependency == ITEM && step.each.is_some() {
                 continue;
             }
+
             // Without a dot, the name may be a shell variable, unless a step has that name.
             if reference.contains('.') || self.steps.contains_key(dependency) {
                 needs.insert(dependency.to_owned());
             }
         }
-        match needs.iter().find(|dependency| !self.steps.contains_key(*dependency)) {
-            Some(missing) => Err(format!("there is no step {missing}")),
-            None => Ok(needs),
-        }
+
+        needs
     }
 
     /// Returns `true` if another step handles the failure of the step `name`. Such a failure does
     /// not end the workflow.
     pub(super) fn handles_failure(&self, name: &str) -> bool {
-        let mut conditions = self.steps.values().filter_map(|step| step.condition.as_ref());
-        conditions.any(|condition| condition.handled_step() == Some(name))
+        self.steps
+            .values()
+            .filter_map(|step| step.condition.as_ref())
+            .any(|condition| condition.handled_step() == Some(name))
     }
+}
+
+fn invalid_step(name: &str, reason: String) -> WorkflowError {
+    WorkflowError::Invalid { place: format!("step {name}"), reason }
 }
 
 /// Returns the layer of each step: the length of its longest chain of dependencies. Steps that are
@@ -182,45 +222,92 @@ impl WorkflowPlan {
 fn assign_layers<'n>(needs: &BTreeMap<&'n str, BTreeSet<String>>) -> BTreeMap<&'n str, u32> {
     let mut layers: BTreeMap<&'n str, u32> = BTreeMap::new();
     for layer in 0.. {
-        let has_layer = |name: &str| layers.contains_key(name);
-        let waiting = needs.iter().filter(|(name, _)| !has_layer(name));
-        let next = waiting.filter(|(_, needs)| needs.iter().all(|need| has_layer(need)));
-        let next: Vec<&str> = next.map(|(name, _)| *name).collect();
-        if next.is_empty() {
+        // A layer consists of the remaining steps that need only steps of earlier layers.
+        let mut ready = Vec::new();
+        for (&name, step_needs) in needs {
+            if layers.contains_key(name) {
+                continue;
+            }
+            if step_needs.iter().all(|need| layers.contains_key(need.as_str())) {
+                ready.push(name);
+            }
+        }
+
+        if ready.is_empty() {
             break;
         }
-        layers.extend(next.into_iter().map(|name| (name, layer)));
+        for name in ready {
+            layers.insert(name, layer);
+        }
     }
+
     layers
 }
 
 impl StepPlan {
-    /// Returns the tasks of the step.
+    /// Returns the task of the step, and its undo.
     fn tasks(&self) -> impl Iterator<Item = &NewTask> {
         std::iter::once(&self.task).chain(&self.undo)
     }
 
+    /// Returns the terms for the signature of `task`, which is the step's task or its undo.
+    fn terms(&self, task: &NewTask, step_names: &BTreeSet<String>) -> JobTerms {
+        let has_list = self.each.is_some();
+
+        let mut references = BTreeSet::new();
+        for reference in find_in_payload(&task.payload) {
+            let name = root_name(&reference);
+            if step_names.contains(name) || (has_list && name == ITEM) {
+                references.insert(name.to_owned());
+            }
+        }
+
+        // One signature has to cover every attempt of every retry. The length of a list is not
+        // known yet, so the longest possible list is assumed.
+        let max_list_len = u32::try_from(Tasks::MAX_SUBMISSION).unwrap_or(u32::MAX);
+        let max_parts = if has_list { max_list_len } else { 1 };
+        let max_tasks = max_parts.saturating_mul(self.retries.saturating_add(1));
+        let max_starts = Some(max_tasks.saturating_mul(task.attempts));
+
+        JobTerms { max_starts, references, ..JobTerms::default() }
+    }
+
     /// Returns the references in the task and in `each`, which are resolved before the step begins.
-    fn references(&self) -> impl Iterator<Item = String> {
-        let each = self.each.iter().flat_map(|each| find(each));
-        find_in_payload(&self.task.payload).into_iter().chain(each)
+    fn references(&self) -> Vec<String> {
+        let mut references = find_in_payload(&self.task.payload);
+        if let Some(each) = &self.each {
+            references.extend(find(each));
+        }
+        references
+    }
+
+    /// Returns the references in the undo.
+    fn undo_references(&self) -> Vec<String> {
+        let Some(undo) = &self.undo else { return Vec::new() };
+        find_in_payload(&undo.payload)
     }
 
     /// Returns the steps whose values the step uses.
     fn referenced_steps(&self) -> BTreeSet<String> {
-        let undo = self.undo.iter().flat_map(|undo| find_in_payload(&undo.payload));
-        let condition = self.condition.iter().map(|condition| condition.step().to_owned());
-        let references = self.references().chain(undo);
-        references.map(|reference| split(&reference).0.to_owned()).chain(condition).collect()
+        let mut steps = BTreeSet::new();
+        for reference in self.references().into_iter().chain(self.undo_references()) {
+            steps.insert(root_name(&reference).to_owned());
+        }
+        if let Some(condition) = &self.condition {
+            steps.insert(condition.step().to_owned());
+        }
+
+        steps
     }
 
     /// Returns the approximate size in bytes.
     fn size(&self) -> usize {
-        let needs_bytes: usize = self.needs.iter().map(String::len).sum();
-        needs_bytes
-            + self.condition.as_ref().map_or(0, StepCondition::size)
-            + self.tasks().map(NewTask::size).sum::<usize>()
-            + self.each.as_ref().map_or(0, String::len)
+        let tasks: usize = self.tasks().map(NewTask::size).sum();
+        let needs: usize = self.needs.iter().map(String::len).sum();
+        let condition = self.condition.as_ref().map_or(0, StepCondition::size);
+        let list = self.each.as_ref().map_or(0, String::len);
+
+        tasks + needs + condition + list
     }
 }
 
@@ -229,7 +316,7 @@ impl StepCondition {
     pub(super) fn step(&self) -> &str {
         match self {
             Self::Succeeded(step) | Self::Failed(step) => step,
-            Self::Equal(reference, _) | Self::Unequal(reference, _) => split(reference).0,
+            Self::Equal(reference, _) | Self::Unequal(reference, _) => root_name(reference),
         }
     }
 
@@ -266,19 +353,17 @@ impl FromStr for StepCondition {
     type Err = StepConditionError;
 
     fn from_str(text: &str) -> Result<Self, StepConditionError> {
-        let trim_both = |(reference, value): (&str, &str)| {
-            (reference.trim().to_owned(), value.trim().to_owned())
-        };
-        if let Some((reference, value)) = text.split_once("==").map(trim_both) {
-            return Ok(Self::Equal(reference, value));
+        if let Some((reference, value)) = text.split_once("==") {
+            return Ok(Self::Equal(reference.trim().to_owned(), value.trim().to_owned()));
         }
-        if let Some((reference, value)) = text.split_once("!=").map(trim_both) {
-            return Ok(Self::Unequal(reference, value));
+        if let Some((reference, value)) = text.split_once("!=") {
+            return Ok(Self::Unequal(reference.trim().to_owned(), value.trim().to_owned()));
         }
+
         match text.trim().split_once('.') {
             Some((step, "succeeded")) => Ok(Self::Succeeded(step.to_owned())),
             Some((step, "failed")) => Ok(Self::Failed(step.to_owned())),
-            Some(_) | None => Err(StepConditionError),
+            _ => Err(StepConditionError),
         }
     }
 }

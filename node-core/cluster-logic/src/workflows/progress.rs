@@ -1,4 +1,9 @@
 //! Progress of a workflow: begins steps, retries failed tasks, and undoes effects after a failure.
+//!
+//! All of this runs while a log entry is applied, so every node takes the same decisions. A step
+//! runs as one *part*, or as one part per element of its list, and each part has one task at a
+//! time. A part *has an effect* if its task did its work or may have done it. When the workflow
+//! stops, exactly those parts run the undo of their step (E3).
 
 use covey_types::{
     ContentId,
@@ -23,6 +28,29 @@ pub(super) struct TaskWriter<'t> {
     pub(super) tasks: &'t mut Tasks,
     /// Tasks that were submitted.
     pub(super) submitted: Vec<u64>,
+}
+
+/// Treatment of the tasks that have already begun when a workflow stops.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum StopMode {
+    /// They run to their end, so that it is known whether they had an effect.
+    LetFinish,
+    /// They are cancelled, like the tasks that have not begun.
+    CancelAll,
+}
+
+/// Decision about a waiting step whose needs have ended.
+#[derive(Clone, Copy)]
+enum StepDecision {
+    Run,
+    Skip,
+}
+
+/// Position of a part in its workflow.
+struct PartId {
+    step: String,
+    /// Index among the parts of that step.
+    index: usize,
 }
 
 /// Outcome of the task of a part.
@@ -53,30 +81,38 @@ impl TaskWriter<'_> {
         if not_before > self.context.clock {
             self.tasks.postpone(id, not_before);
         }
+
         self.submitted.push(id);
         Ok(id)
+    }
+
+    /// Returns `true` if the task has had an attempt.
+    fn has_begun(&self, id: u64) -> bool {
+        self.tasks.get(id).is_some_and(|task| task.attempt > 0)
     }
 
     fn cancel(&mut self, tasks: Vec<u64>) {
         // Cancelling cannot fail: the tasks exist, and their number is within the limit of a
         // submission.
-        drop(self.tasks.apply(self.context, TaskCommand::Cancel(tasks), &mut Vec::new()));
+        let _ = self.tasks.apply(self.context, TaskCommand::Cancel(tasks), &mut Vec::new());
     }
 }
 
 impl PartEnd {
     /// Returns the outcome of a part whose task could not be submitted.
     fn rejected(reason: &str) -> Self {
-        let value = None;
-        let files = None;
-        let failure = Some(Excerpt::new(reason));
-        Self { failure, has_effect: false, may_repeat: false, value, files }
+        Self {
+            failure: Some(Excerpt::new(reason)),
+            has_effect: false,
+            may_repeat: false,
+            value: None,
+            files: None,
+        }
     }
 
     /// Returns the outcome of a finished task. A program or agent that reports a failure has had no
-    /// effect. One that was lost or killed may have had one.
+    /// effect. A program or agent that was lost or killed may have had an effect.
     fn from_task(task: &Task) -> Self {
-        let (value, files) = task_result(task);
         let has_lost_attempts = task.failures > 0;
         let (has_effect, may_repeat) = match &task.state {
             TaskState::Ended { ending: TaskEnd::Done { .. }, .. } => {
@@ -92,28 +128,37 @@ impl PartEnd {
             | TaskState::Queued { .. }
             | TaskState::Running { .. } => (task.attempt > 0, false),
         };
-        Self { failure: task.failure(), has_effect, may_repeat, value, files }
+
+        Self {
+            failure: task.failure(),
+            has_effect,
+            may_repeat,
+            value: task_result(task),
+            files: task.job_result().and_then(|result| result.fetched),
+        }
     }
 }
 
-/// Returns the result of an ended task as JSON, and the files of a job.
-fn task_result(task: &Task) -> (Option<String>, Option<ContentId>) {
+/// Returns the result of a completed task as JSON, in the form that references address.
+fn task_result(task: &Task) -> Option<String> {
     let TaskState::Ended { ending: TaskEnd::Done { value: Some(value) }, .. } = &task.state else {
-        return (None, None);
+        return None;
     };
     let result = match value {
-        TaskValue::Response(json) => return (Some(json.clone()), None),
+        TaskValue::Response(json) => return Some(json.clone()),
         TaskValue::Job(result) => result,
     };
+
     let exit = result.exit.status();
-    let value = match &result.stdout {
+    let fields = match &result.stdout {
         JobOutput::Text(stdout) if result.out.is_none() => {
             json!({ "exit": exit, "stdout": stdout.trim() })
         }
         // Output that is stored outside the log, or is binary, cannot be referenced.
         JobOutput::Text(_) | JobOutput::Binary { .. } => json!({ "exit": exit }),
     };
-    (Some(value.to_string()), result.fetched)
+
+    Some(fields.to_string())
 }
 
 impl Workflow {
@@ -123,6 +168,8 @@ impl Workflow {
     /// Advances the workflow until it has to wait for a task. Returns `false` if a task could not
     /// be submitted because the task table is full.
     pub(super) fn advance(&mut self, tasks: &mut TaskWriter<'_>) -> bool {
+        // A task that is rejected ends its part at once, which may begin further steps or the undo.
+        // The loop therefore repeats until a pass changes nothing.
         loop {
             let phase = self.phase;
             match phase {
@@ -130,15 +177,14 @@ impl Workflow {
                 WorkflowPhase::Undoing => self.begin_undo(tasks.context.clock),
                 WorkflowPhase::Done | WorkflowPhase::Failed => return true,
             }
-            let is_ready = |(.., part): &(&str, usize, &StepPart)| part.phase == PartPhase::Ready;
-            let ready =
-                self.parts().filter(is_ready).map(|(name, index, _)| (name.to_owned(), index));
-            let ready: Vec<(String, usize)> = ready.collect();
+
+            let ready = self.ready_parts();
             if ready.is_empty() && self.phase == phase {
                 return true;
             }
-            for (name, index) in ready {
-                if !self.submit(&name, index, tasks) {
+
+            for part in ready {
+                if !self.submit(&part.step, part.index, tasks) {
                     return false;
                 }
             }
@@ -147,174 +193,255 @@ impl Workflow {
 
     /// Records the end of a task.
     pub(super) fn end_task(&mut self, id: u64, tasks: &mut TaskWriter<'_>) {
-        let runs_task = |(.., part): &(&str, usize, &StepPart)| {
-            part.phase == PartPhase::Running && part.task == Some(id)
+        // No part runs the task any more if the workflow itself has cancelled it.
+        let Some(part) = self.part_running(id) else { return };
+
+        let end = match tasks.tasks.get(id) {
+            Some(task) => PartEnd::from_task(task),
+            // The outcome of an evicted task is unknown, so it may have had its effect.
+            None => {
+                PartEnd { has_effect: true, ..PartEnd::rejected("the result is no longer stored") }
+            }
         };
-        let position =
-            self.parts().find(runs_task).map(|(name, index, _)| (name.to_owned(), index));
-        let Some((name, index)) = position else { return };
-        let evicted_outcome =
-            || PartEnd { has_effect: true, ..PartEnd::rejected("the result is no longer stored") };
-        let end = tasks.tasks.get(id).map_or_else(evicted_outcome, PartEnd::from_task);
-        self.end_part(&name, index, end, tasks);
+        self.end_part(&part.step, part.index, end, tasks);
     }
 
-    /// Stops the workflow: no further step begins, and effects are undone next. Cancels all open
-    /// tasks if `is_forced`, and otherwise only those that have not begun.
-    pub(super) fn stop(&mut self, reason: &str, is_forced: bool, tasks: &mut TaskWriter<'_>) {
+    /// Stops the workflow: no further step begins, and effects are undone next. Tasks that have not
+    /// begun are cancelled in either `mode`.
+    pub(super) fn stop(&mut self, reason: &str, mode: StopMode, tasks: &mut TaskWriter<'_>) {
         self.phase = WorkflowPhase::Undoing;
         self.reason.get_or_insert_with(|| Excerpt::new(reason));
+
         let mut tasks_to_cancel = Vec::new();
         for step in self.steps.values_mut() {
             if step.state == StepState::Waiting {
                 step.state = StepState::Skipped;
             }
-            let is_running = step.state == StepState::Running;
-            for part in step.parts.iter_mut().filter(|_| is_running) {
-                if part.phase == PartPhase::Running {
-                    let task = part.task.and_then(|id| tasks.tasks.get(id));
-                    let has_begun = task.is_some_and(|task| task.attempt > 0);
-                    if has_begun && !is_forced {
-                        continue;
-                    }
-                    if has_begun {
-                        part.has_effect = true;
-                        self.undo_not_before = tasks.context.clock.saturating_add(UNDO_DELAY_NANOS);
-                    }
-                    tasks_to_cancel.extend(part.task);
-                } else if part.phase != PartPhase::Ready {
+            if step.state != StepState::Running {
+                continue;
+            }
+
+            for part in step.parts.iter_mut().filter(|part| !part.has_ended()) {
+                let open_task = if part.phase == PartPhase::Running { part.task } else { None };
+                let has_begun = open_task.is_some_and(|id| tasks.has_begun(id));
+                if has_begun && mode == StopMode::LetFinish {
                     continue;
+                }
+
+                // An interrupted task may have had its effect, and its program needs time to end.
+                if has_begun {
+                    part.has_effect = true;
+                    self.undo_not_before = tasks.context.clock.saturating_add(UNDO_DELAY_NANOS);
+                }
+
+                if let Some(id) = open_task {
+                    tasks_to_cancel.push(id);
                 }
                 part.phase = PartPhase::Failed;
                 step.reason.get_or_insert_with(|| Excerpt::new("stopped"));
             }
         }
+
         if !tasks_to_cancel.is_empty() {
             tasks.cancel(tasks_to_cancel);
         }
         self.end_steps();
     }
 
-    /// Iterates over the parts of all steps, each with the name of its step and its index in that
-    /// step.
-    fn parts(&self) -> impl Iterator<Item = (&str, usize, &StepPart)> {
-        self.steps.iter().flat_map(|(name, step)| {
-            step.parts.iter().enumerate().map(move |(index, part)| (name.as_str(), index, part))
-        })
+    /// Returns the parts whose next task is to be submitted.
+    fn ready_parts(&self) -> Vec<PartId> {
+        let mut ready = Vec::new();
+        for (name, step) in &self.steps {
+            for (index, part) in step.parts.iter().enumerate() {
+                if part.phase == PartPhase::Ready {
+                    ready.push(PartId { step: name.clone(), index });
+                }
+            }
+        }
+
+        ready
+    }
+
+    /// Returns the part that waits for the end of `task`.
+    fn part_running(&self, task: u64) -> Option<PartId> {
+        for (name, step) in &self.steps {
+            for (index, part) in step.parts.iter().enumerate() {
+                if part.phase == PartPhase::Running && part.task == Some(task) {
+                    return Some(PartId { step: name.clone(), index });
+                }
+            }
+        }
+
+        None
     }
 
     /// Begins or skips the steps whose needs have ended, and ends the workflow after the last one.
     fn begin_steps(&mut self, tasks: &mut TaskWriter<'_>) {
-        while let Some((name, should_run)) = self.next_step() {
-            let (parts, rejection) = match should_run.then(|| self.new_parts(&name)) {
-                None => (Vec::new(), None),
-                Some(Ok(parts)) => (parts, None),
-                Some(Err(reason)) => (vec![StepPart::default()], Some(PartEnd::rejected(&reason))),
-            };
-            self.bytes += parts.iter().flat_map(|part| &part.item).map(String::len).sum::<usize>();
-            if let Some(step) = self.steps.get_mut(&name) {
-                step.state = if should_run { StepState::Running } else { StepState::Skipped };
-                step.parts = parts;
-            }
-            match rejection {
-                Some(end) => self.end_part(&name, 0, end, tasks),
-                // A step whose list is empty has no parts, and thus ends at once.
-                None => self.end_steps(),
+        while let Some((name, decision)) = self.next_step() {
+            match decision {
+                StepDecision::Run => self.begin_step(&name, tasks),
+                StepDecision::Skip => {
+                    self.set_step(&name, StepState::Skipped, Vec::new());
+                    self.end_steps();
+                }
             }
         }
+
         if self.steps.values().all(StepRun::has_ended) && self.phase == WorkflowPhase::Running {
             self.end(WorkflowPhase::Done, tasks.context.clock);
         }
     }
 
-    /// Returns a waiting step whose needs have ended, and `true` if the step runs.
-    fn next_step(&self) -> Option<(String, bool)> {
-        let mut waiting = self.steps.iter().filter(|(_, step)| step.state == StepState::Waiting);
-        waiting.find_map(|(name, step)| Some((name.clone(), self.decide_step(name, step)?)))
+    /// Creates the parts of a step. Their tasks are submitted later, by `advance`.
+    fn begin_step(&mut self, name: &str, tasks: &mut TaskWriter<'_>) {
+        match self.new_parts(name) {
+            Ok(parts) => {
+                for part in &parts {
+                    self.bytes += part.item.as_ref().map_or(0, String::len);
+                }
+                self.set_step(name, StepState::Running, parts);
+
+                // A step whose list is empty has no parts, and thus ends at once.
+                self.end_steps();
+            }
+            Err(reason) => {
+                // The list is invalid. A single failed part lets the step fail like any other.
+                self.set_step(name, StepState::Running, vec![StepPart::default()]);
+                self.end_part(name, 0, PartEnd::rejected(&reason), tasks);
+            }
+        }
     }
 
-    /// Returns `true` if a step runs, and `false` if it is skipped; `None` before all steps that it
-    /// needs have ended.
-    fn decide_step(&self, name: &str, step: &StepRun) -> Option<bool> {
-        let needs = step.needs.iter();
-        let dependencies = needs.filter_map(|need| Some((need.as_str(), self.steps.get(need)?)));
-        let dependencies: Vec<(&str, &StepRun)> = dependencies.collect();
-        if dependencies.iter().any(|(_, step)| !step.has_ended()) {
-            return None;
+    fn set_step(&mut self, name: &str, state: StepState, parts: Vec<StepPart>) {
+        if let Some(step) = self.steps.get_mut(name) {
+            step.state = state;
+            step.parts = parts;
         }
+    }
+
+    /// Returns the name of a waiting step whose needs have ended, with the decision about it.
+    fn next_step(&self) -> Option<(String, StepDecision)> {
+        for (name, step) in &self.steps {
+            if step.state == StepState::Waiting
+                && let Some(decision) = self.decide_step(name, step)
+            {
+                return Some((name.clone(), decision));
+            }
+        }
+
+        None
+    }
+
+    /// Decides whether a step runs; `None` before all steps that it needs have ended (E2).
+    fn decide_step(&self, name: &str, step: &StepRun) -> Option<StepDecision> {
         let condition = self.plan.steps.get(name).and_then(|plan| plan.condition.as_ref());
         let handled_step = condition.and_then(StepCondition::handled_step);
-        let is_unhandled = |(name, step): &(&str, &StepRun)| {
-            step.state == StepState::Failed && handled_step != Some(*name)
-        };
-        let is_skipped = |(_, step): &(&str, &StepRun)| step.state == StepState::Skipped;
-        // A step is skipped after an unhandled failure of a dependency, or if all its dependencies
-        // were skipped.
-        let dependencies_allow = !dependencies.iter().any(is_unhandled)
-            && (dependencies.is_empty() || !dependencies.iter().all(is_skipped));
-        Some(
-            dependencies_allow
-                && condition.is_none_or(|condition| self.is_condition_met(condition)),
-        )
+
+        let mut has_skipped_need = false;
+        let mut has_executed_need = false;
+        let mut has_unhandled_failure = false;
+        for need in &step.needs {
+            let Some(dependency) = self.steps.get(need) else { continue };
+            if !dependency.has_ended() {
+                return None;
+            }
+
+            if dependency.state == StepState::Skipped {
+                has_skipped_need = true;
+            } else {
+                has_executed_need = true;
+            }
+            if dependency.state == StepState::Failed && handled_step != Some(need.as_str()) {
+                has_unhandled_failure = true;
+            }
+        }
+
+        // One dependency that ran is enough, so that a step can follow alternative branches.
+        let were_all_skipped = has_skipped_need && !has_executed_need;
+        if has_unhandled_failure || were_all_skipped {
+            return Some(StepDecision::Skip);
+        }
+
+        match condition {
+            Some(condition) if !self.is_condition_met(condition) => Some(StepDecision::Skip),
+            _ => Some(StepDecision::Run),
+        }
     }
 
     fn is_condition_met(&self, condition: &StepCondition) -> bool {
-        let state = |step: &String| self.steps.get(step).map(|step| step.state);
-        let values = ReferencedValues::new(self, None, Self::MAX_VALUES_BYTES);
-        let text = |reference: &str| {
-            let value = values.find(reference).ok().flatten();
-            value.map(|value| value.to_text()).unwrap_or_default()
-        };
+        let state = self.steps.get(condition.step()).map(|step| step.state);
         match condition {
-            StepCondition::Succeeded(step) => state(step) == Some(StepState::Done),
-            StepCondition::Failed(step) => state(step) == Some(StepState::Failed),
-            StepCondition::Equal(reference, value) => text(reference) == *value,
-            StepCondition::Unequal(reference, value) => text(reference) != *value,
+            StepCondition::Succeeded(_) => state == Some(StepState::Done),
+            StepCondition::Failed(_) => state == Some(StepState::Failed),
+            StepCondition::Equal(reference, value) => self.text_of(reference) == *value,
+            StepCondition::Unequal(reference, value) => self.text_of(reference) != *value,
+        }
+    }
+
+    /// Returns the text that a condition compares. A reference without a value counts as empty.
+    fn text_of(&self, reference: &str) -> String {
+        let values = ReferencedValues::new(self, None, Self::MAX_VALUES_BYTES);
+        match values.find(reference) {
+            Ok(Some(value)) => value.to_text(),
+            Ok(None) | Err(_) => String::new(),
         }
     }
 
     /// Returns the parts of a step that begins.
     fn new_parts(&self, name: &str) -> Result<Vec<StepPart>, String> {
         let Some(items) = self.items(name)? else { return Ok(vec![StepPart::default()]) };
-        let bytes: usize = items.iter().map(String::len).sum();
-        if self.parts().count() + items.len() > Self::MAX_PARTS {
+
+        let part_count: usize = self.steps.values().map(|step| step.parts.len()).sum();
+        if part_count + items.len() > Self::MAX_PARTS {
             return Err(format!("all lists have at most {} elements in total", Self::MAX_PARTS));
         }
+
+        let bytes: usize = items.iter().map(String::len).sum();
         if self.bytes + bytes > Self::MAX_VALUES_BYTES {
             return Err(values_too_large_message());
         }
-        let part = |item| StepPart { item: Some(item), ..StepPart::default() };
-        Ok(items.into_iter().map(part).collect())
+
+        Ok(items
+            .into_iter()
+            .map(|item| StepPart { item: Some(item), ..StepPart::default() })
+            .collect())
     }
 
     /// Submits the next task of a part. Returns `false` if the task table is full.
     fn submit(&mut self, name: &str, index: usize, tasks: &mut TaskWriter<'_>) -> bool {
-        let part = self.steps.get(name).and_then(|step| step.parts.get(index));
-        // The failure of an earlier part may have stopped this one.
-        let Some(part) = part.filter(|part| part.phase == PartPhase::Ready) else { return true };
-        let delay = match part.tries {
-            0 => 0,
-            tries => RETRY_DELAY_NANOS
-                .saturating_mul(1 << (tries - 1).min(32))
-                .min(MAX_RETRY_DELAY_NANOS),
-        };
+        let Some(step) = self.steps.get(name) else { return true };
+        let Some(part) = step.parts.get(index) else { return true };
+
+        // The failure of an earlier part may have stopped this part.
+        if part.phase != PartPhase::Ready {
+            return true;
+        }
+
+        let delay = retry_delay_nanos(part.tries);
         let not_before = tasks.context.clock.saturating_add(delay).max(self.undo_not_before);
-        let result = self.task(name, part).map(|task| tasks.submit(task, not_before));
-        let reason = match result {
-            Ok(Ok(id)) => {
-                if let Some(part) =
-                    self.steps.get_mut(name).and_then(|step| step.parts.get_mut(index))
-                {
-                    (part.phase, part.task) = (PartPhase::Running, Some(id));
-                    part.tries += 1;
-                }
+        let task = match self.task(name, part) {
+            Ok(task) => task,
+            Err(reason) => {
+                self.end_part(name, index, PartEnd::rejected(&reason), tasks);
                 return true;
             }
-            Ok(Err(TaskError::Full { .. } | TaskError::OutOfSpace { .. })) => return false,
-            Ok(Err(error)) => error.to_string(),
-            Err(reason) => reason,
         };
-        self.end_part(name, index, PartEnd::rejected(&reason), tasks);
+
+        match tasks.submit(task, not_before) {
+            Ok(id) => {
+                if let Some(step) = self.steps.get_mut(name)
+                    && let Some(part) = step.parts.get_mut(index)
+                {
+                    part.phase = PartPhase::Running;
+                    part.task = Some(id);
+                    part.tries += 1;
+                }
+            }
+            // The part stays ready, and is submitted again once other tasks have ended.
+            Err(TaskError::Full { .. } | TaskError::OutOfSpace { .. }) => return false,
+            Err(error) => self.end_part(name, index, PartEnd::rejected(&error.to_string()), tasks),
+        }
+
         true
     }
 
@@ -325,17 +452,30 @@ impl Workflow {
         let Some(step) = self.steps.get_mut(name) else { return };
         let Some(part) = step.parts.get_mut(index) else { return };
         let PartEnd { mut failure, has_effect, may_repeat, value, files } = end;
+
         let is_undo = step.state == StepState::Undoing;
-        // The effect remains after a failed undo.
-        part.has_effect = if is_undo { failure.is_some() } else { part.has_effect || has_effect };
+        if is_undo {
+            // The effect remains after a failed undo.
+            part.has_effect = failure.is_some();
+        } else if has_effect {
+            part.has_effect = true;
+        }
+
+        // Once the workflow has stopped, only undos are retried.
         let continues = is_undo || self.phase == WorkflowPhase::Running;
-        if failure.is_some() && may_repeat && continues && part.tries <= retries {
-            (part.phase, step.reason) = (PartPhase::Ready, failure);
+        let may_retry = may_repeat && continues && part.tries <= retries;
+        if failure.is_some() && may_retry {
+            part.phase = PartPhase::Ready;
+            step.reason = failure;
             return;
         }
+
+        // The workflow keeps its own copy of a value that is needed later, because the results of
+        // tasks are evicted. If the copy does not fit, the part fails.
         if !is_undo {
             part.files = files;
-            part.value = value.filter(|_| step.is_used);
+            part.value = if step.is_used { value } else { None };
+
             let bytes = self.bytes + part.value.as_ref().map_or(0, String::len);
             if bytes <= Self::MAX_VALUES_BYTES {
                 self.bytes = bytes;
@@ -344,21 +484,27 @@ impl Workflow {
                 failure.get_or_insert_with(|| Excerpt::new(&values_too_large_message()));
             }
         }
-        part.phase = if failure.is_some() { PartPhase::Failed } else { PartPhase::Done };
-        let reason = failure.as_ref().map(|reason| format!("step {name}: {}", reason.as_str()));
-        step.reason = failure.or(step.reason.take());
+
+        let Some(failure) = failure else {
+            part.phase = PartPhase::Done;
+            self.end_steps();
+            return;
+        };
+
+        let reason = format!("step {name}: {}", failure.as_str());
+        part.phase = PartPhase::Failed;
+        step.reason = Some(failure);
         self.end_steps();
-        if let Some(reason) = reason
-            && self.phase == WorkflowPhase::Running
-            && !self.plan.handles_failure(name)
-        {
-            self.stop(&reason, false, tasks);
+
+        if self.phase == WorkflowPhase::Running && !self.plan.handles_failure(name) {
+            self.stop(&reason, StopMode::LetFinish, tasks);
         }
     }
 
     /// Ends the steps whose parts have ended.
     fn end_steps(&mut self) {
         let mut order = self.steps.values().map(|step| step.order).max().unwrap_or_default();
+
         for step in self.steps.values_mut().filter(|step| step.is_complete()) {
             if step.state == StepState::Undoing {
                 let has_effect_left = step.parts.iter().any(|part| part.has_effect);
@@ -367,50 +513,82 @@ impl Workflow {
             } else {
                 let has_failed = step.parts.iter().any(|part| part.phase == PartPhase::Failed);
                 step.state = if has_failed { StepState::Failed } else { StepState::Done };
+
+                // Steps are numbered as they end, so that they can be undone in reverse (E3).
                 order += 1;
                 step.order = order;
             }
         }
     }
 
-    /// Once nothing runs, begins the undo of the step with an effect that ended last. Ends the
-    /// workflow if no such step is left.
+    /// Once nothing runs, begins the undo of the next step: of all steps that have an effect to
+    /// undo, the step that ended last. Ends the workflow if no such step is left.
     fn begin_undo(&mut self, clock: u64) {
-        let is_busy =
-            |step: &StepRun| matches!(step.state, StepState::Running | StepState::Undoing);
-        if self.steps.values().any(is_busy) {
+        if self.steps.values().any(StepRun::is_in_progress) {
             return;
         }
-        let plan = &self.plan;
-        let can_undo = |name: &str| plan.steps.get(name).is_some_and(|step| step.undo.is_some());
-        let undoable_steps = self.steps.iter_mut().filter(|(name, step)| {
-            let has_ended = matches!(step.state, StepState::Done | StepState::Failed);
-            has_ended && can_undo(name) && step.parts.iter().any(|part| part.has_effect)
-        });
-        let Some((_, step)) = undoable_steps.max_by_key(|(_, step)| step.order) else {
+
+        let latest_step = self
+            .steps
+            .iter_mut()
+            .filter(|(name, step)| needs_undo(&self.plan, name, step))
+            .max_by_key(|(_, step)| step.order);
+        let Some((_, step)) = latest_step else {
             self.end(WorkflowPhase::Failed, clock);
             return;
         };
+
         step.state = StepState::Undoing;
         for part in step.parts.iter_mut().filter(|part| part.has_effect) {
-            (part.phase, part.tries) = (PartPhase::Ready, 0);
+            part.phase = PartPhase::Ready;
+            part.tries = 0;
         }
     }
 
+    /// Ends the workflow as done or failed.
     fn end(&mut self, phase: WorkflowPhase, clock: u64) {
-        (self.phase, self.ended) = (phase, Some(clock));
-        let not_undone = self.steps.iter().filter(|(_, step)| step.state == StepState::UndoFailed);
-        let not_undone: Vec<&str> = not_undone.map(|(name, _)| name.as_str()).collect();
-        if let Some(reason) = self.reason.as_mut().filter(|_| !not_undone.is_empty()) {
+        self.phase = phase;
+        self.ended = Some(clock);
+
+        // Effects that remain need the attention of a person, so the reason names their steps.
+        let not_undone: Vec<&str> = self
+            .steps
+            .iter()
+            .filter(|(_, step)| step.state == StepState::UndoFailed)
+            .map(|(name, _)| name.as_str())
+            .collect();
+        if !not_undone.is_empty()
+            && let Some(reason) = &mut self.reason
+        {
             let text = format!("not undone: {}; {}", not_undone.join(", "), reason.as_str());
             *reason = Excerpt::new(&text);
         }
+
         // Free the plan and the values, which views do not need.
         self.plan = WorkflowPlan::default();
         for part in self.steps.values_mut().flat_map(|step| &mut step.parts) {
-            (part.item, part.value) = (None, None);
+            part.item = None;
+            part.value = None;
         }
     }
+}
+
+/// Returns `true` if a step has ended with an effect, and has an undo that has not run yet.
+fn needs_undo(plan: &WorkflowPlan, name: &str, step: &StepRun) -> bool {
+    let has_ended = matches!(step.state, StepState::Done | StepState::Failed);
+    let has_undo = plan.steps.get(name).is_some_and(|planned| planned.undo.is_some());
+    has_ended && has_undo && step.parts.iter().any(|part| part.has_effect)
+}
+
+/// Returns the delay before the next task of a part that has had `tries` tasks.
+fn retry_delay_nanos(tries: u32) -> u64 {
+    if tries == 0 {
+        return 0;
+    }
+
+    // The exponent is capped so that the shift cannot overflow.
+    let doublings = (tries - 1).min(32);
+    RETRY_DELAY_NANOS.saturating_mul(1 << doublings).min(MAX_RETRY_DELAY_NANOS)
 }
 
 fn values_too_large_message() -> String {

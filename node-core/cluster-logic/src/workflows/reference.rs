@@ -1,4 +1,8 @@
 //! References to values of earlier steps in the texts of a step: `${NAME.path.to.field}`.
+//!
+//! The task in a plan is a *template*. Its references are found when the plan is checked, because
+//! they are dependencies, and are *filled* with values when the step begins. The submitter can sign
+//! only the template, so the node that runs a job verifies that the job was filled from it.
 
 use std::{collections::BTreeMap, convert::Infallible};
 
@@ -13,6 +17,12 @@ pub const ITEM: &str = "item";
 /// Returns the step, or [`ITEM`], and the path of a reference.
 pub(super) fn split(reference: &str) -> (&str, &str) {
     reference.split_once('.').unwrap_or((reference, ""))
+}
+
+/// Returns the name with which a reference begins: a step, or [`ITEM`].
+pub(super) fn root_name(reference: &str) -> &str {
+    let (name, _path) = split(reference);
+    name
 }
 
 /// Returns `true` for names separated by dots. Any other text in `${…}` is left for the shell.
@@ -31,30 +41,37 @@ pub(super) fn replace<E>(
 ) -> Result<String, E> {
     let mut output = String::new();
     let mut rest = text;
+
     while let Some((before, after)) = rest.split_once("${")
         && let Some((reference, after_reference)) = after.split_once('}')
     {
         output.push_str(before);
-        let replacement = if is_reference(reference) { lookup(reference)? } else { None };
-        if let Some(replacement) = replacement {
+
+        if is_reference(reference)
+            && let Some(replacement) = lookup(reference)?
+        {
             output.push_str(&replacement);
             rest = after_reference;
         } else {
+            // The search continues inside the braces, as in `${VARIABLE:-${step.field}}`.
             output.push_str("${");
             rest = after;
         }
     }
+
     output.push_str(rest);
     Ok(output)
 }
 
 /// Returns the references in a text.
 pub(super) fn find(text: &str) -> Vec<String> {
+    // A lookup that replaces nothing sees every reference.
     let mut references = Vec::new();
     let Ok(_unchanged) = replace(text, |reference| {
         references.push(reference.to_owned());
         Ok::<_, Infallible>(None)
     });
+
     references
 }
 
@@ -71,6 +88,7 @@ fn texts(spec: &JobSpec) -> impl Iterator<Item = &String> {
     spec.command.iter().chain(spec.env.values()).chain(&spec.fetch).chain(spec.needs.values())
 }
 
+/// Iterates over the same texts as `texts`, in the same order.
 fn texts_mut(spec: &mut JobSpec) -> impl Iterator<Item = &mut String> {
     let JobSpec { command, env, fetch, needs, .. } = spec;
     command.iter_mut().chain(env.values_mut()).chain(fetch).chain(needs.values_mut())
@@ -78,15 +96,19 @@ fn texts_mut(spec: &mut JobSpec) -> impl Iterator<Item = &mut String> {
 
 /// Returns `true` if `job` differs from `template` only by values and files that `terms` permit.
 pub(crate) fn is_filled_from(job: &JobSpec, template: &JobSpec, terms: &JobTerms) -> bool {
+    // Only the permitted differences are copied into the template, so any other difference fails
+    // the final comparison.
     let mut expected = template.clone();
     for (text, filled) in texts_mut(&mut expected).zip(texts(job)) {
         if is_text_filled_from(filled, text, terms) {
             text.clone_from(filled);
         }
     }
+
     if terms.takes_files {
         expected.inputs.clone_from(&job.inputs);
     }
+
     expected == *job
 }
 
@@ -94,17 +116,34 @@ pub(crate) fn is_filled_from(job: &JobSpec, template: &JobSpec, terms: &JobTerms
 fn is_text_filled_from(text: &str, template: &str, terms: &JobTerms) -> bool {
     /// Placeholder for a value; no argument or variable of a program can contain it.
     const GAP: char = '\0';
-    let Ok(pattern) = replace(template, |reference| {
-        let is_filled = terms.references.contains(split(reference).0);
-        Ok::<_, Infallible>(is_filled.then(|| GAP.to_string()))
+
+    if template.contains(GAP) {
+        return false;
+    }
+
+    // The template becomes a pattern of literal pieces, with a gap for each permitted reference.
+    let Ok(pattern) = replace::<Infallible>(template, |reference| {
+        if terms.references.contains(root_name(reference)) {
+            Ok(Some(GAP.to_string()))
+        } else {
+            Ok(None)
+        }
     });
+
+    // A pattern with a single piece has no gap that could have been filled.
     let mut literals = pattern.split(GAP);
-    let (Some(first), Some(last)) = (literals.next(), literals.next_back()) else { return false };
-    let middle = text.strip_prefix(first).and_then(|rest| rest.strip_suffix(last));
-    let rest = middle.and_then(|middle| {
-        literals.try_fold(middle, |rest, literal| rest.split_once(literal).map(|(_, after)| after))
-    });
-    rest.is_some() && !template.contains(GAP)
+    let Some(first) = literals.next() else { return false };
+    let Some(last) = literals.next_back() else { return false };
+
+    // The outer pieces must be at the ends of the text, and the others in order between them.
+    let Some(after_first) = text.strip_prefix(first) else { return false };
+    let Some(mut rest) = after_first.strip_suffix(last) else { return false };
+    for literal in literals {
+        let Some((_value, after)) = rest.split_once(literal) else { return false };
+        rest = after;
+    }
+
+    true
 }
 
 /// Replaces the references that [`find_in_payload`] finds.
@@ -115,6 +154,7 @@ pub(super) fn fill_payload(
     match payload {
         TaskPayload::Call { params, .. } if params.is_empty() => {}
         TaskPayload::Call { params, .. } => {
+            // The values are filled into the parsed JSON, so that they are escaped correctly.
             let template = ExactValue::parse(params).map_err(|error| error.to_string())?;
             *params = fill(&template, lookup)?.to_string();
         }
@@ -124,6 +164,7 @@ pub(super) fn fill_payload(
             }
         }
     }
+
     Ok(())
 }
 
@@ -132,7 +173,16 @@ fn fill_text(
     text: &str,
     lookup: &impl Fn(&str) -> Result<Option<ExactValue>, String>,
 ) -> Result<String, String> {
-    replace(text, |reference| Ok(lookup(reference)?.as_ref().map(ExactValue::to_text)))
+    replace(text, |reference| {
+        let value = lookup(reference)?;
+        Ok(value.as_ref().map(ExactValue::to_text))
+    })
+}
+
+/// Returns the reference if `text` consists of exactly one reference.
+fn sole_reference(text: &str) -> Option<&str> {
+    let inner = text.strip_prefix("${")?.strip_suffix('}')?;
+    if is_reference(inner) { Some(inner) } else { None }
 }
 
 /// Replaces the references in all texts of a JSON value. A text that is a single reference becomes
@@ -143,21 +193,27 @@ pub(super) fn fill(
 ) -> Result<ExactValue, String> {
     match value {
         ExactValue::Text(text) => {
-            let sole_reference = text.strip_prefix("${").and_then(|rest| rest.strip_suffix('}'));
-            let sole_reference = sole_reference.filter(|reference| is_reference(reference));
-            if let Some(referenced_value) = sole_reference.map(lookup).transpose()?.flatten() {
+            if let Some(reference) = sole_reference(text)
+                && let Some(referenced_value) = lookup(reference)?
+            {
                 return Ok(referenced_value);
             }
+
             fill_text(text, lookup).map(ExactValue::Text)
         }
         ExactValue::List(items) => {
-            let filled = items.iter().map(|item| fill(item, lookup));
-            filled.collect::<Result<_, String>>().map(ExactValue::List)
+            let mut filled = Vec::new();
+            for item in items {
+                filled.push(fill(item, lookup)?);
+            }
+            Ok(ExactValue::List(filled))
         }
         ExactValue::Object(fields) => {
-            let filled =
-                fields.iter().map(|(name, field)| Ok((name.clone(), fill(field, lookup)?)));
-            filled.collect::<Result<_, String>>().map(ExactValue::Object)
+            let mut filled = BTreeMap::new();
+            for (name, field) in fields {
+                filled.insert(name.clone(), fill(field, lookup)?);
+            }
+            Ok(ExactValue::Object(filled))
         }
         ExactValue::Null | ExactValue::Literal(_) => Ok(value.clone()),
     }
@@ -179,10 +235,12 @@ pub fn shell_line(
         if !reference.contains('.') && !has_value(reference) {
             return Ok::<_, Infallible>(None);
         }
+
         let name = format!("COVEY_VALUE_{}", variables.len() + 1);
         variables.insert(name.clone(), format!("${{{reference}}}"));
         Ok(Some(format!("${{{name}}}")))
     });
+
     (line, variables)
 }
 

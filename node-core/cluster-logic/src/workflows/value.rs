@@ -1,4 +1,7 @@
 //! JSON values of workflows.
+//!
+//! Steps pass their results on as JSON. A reference selects a part of such a result by its path,
+//! and inserts it into a later step, either as JSON or as plain text.
 
 use std::{collections::BTreeMap, fmt};
 
@@ -7,8 +10,8 @@ use serde_json::{Value, value::RawValue};
 
 /// JSON value that keeps the texts of its numbers.
 ///
-/// Every node derives the texts of later steps from the log, and another version of `serde_json` may
-/// print a number differently.
+/// Every node derives the texts of later steps from the log, and all nodes must get the same texts.
+/// `serde_json::Value` is unsuitable, because another version may print a number differently.
 #[derive(Clone, Debug, Serialize)]
 #[serde(untagged)]
 pub(super) enum ExactValue {
@@ -28,24 +31,31 @@ impl ExactValue {
         Self::parse_nested(text)
     }
 
+    /// Parses a text that is known to be valid JSON, so that its first byte tells its type.
     fn parse_nested(text: &str) -> serde_json::Result<Self> {
-        Ok(match text.trim_start().bytes().next() {
-            Some(b'n') => Self::Null,
-            Some(b'"') => Self::Text(serde_json::from_str(text)?),
+        match text.trim_start().bytes().next() {
+            Some(b'n') => Ok(Self::Null),
+            Some(b'"') => Ok(Self::Text(serde_json::from_str(text)?)),
             Some(b'[') => {
-                let items: Vec<&RawValue> = serde_json::from_str(text)?;
-                let items = items.into_iter().map(|item| Self::parse_nested(item.get()));
-                Self::List(items.collect::<serde_json::Result<_>>()?)
+                let raw_items: Vec<&RawValue> = serde_json::from_str(text)?;
+
+                let mut items = Vec::new();
+                for raw in raw_items {
+                    items.push(Self::parse_nested(raw.get())?);
+                }
+                Ok(Self::List(items))
             }
             Some(b'{') => {
-                let fields: BTreeMap<String, &RawValue> = serde_json::from_str(text)?;
-                let fields = fields.into_iter();
-                let fields =
-                    fields.map(|(name, field)| Ok((name, Self::parse_nested(field.get())?)));
-                Self::Object(fields.collect::<serde_json::Result<_>>()?)
+                let raw_fields: BTreeMap<String, &RawValue> = serde_json::from_str(text)?;
+
+                let mut fields = BTreeMap::new();
+                for (name, raw) in raw_fields {
+                    fields.insert(name, Self::parse_nested(raw.get())?);
+                }
+                Ok(Self::Object(fields))
             }
-            Some(_) | None => Self::Literal(serde_json::from_str(text)?),
-        })
+            _ => Ok(Self::Literal(serde_json::from_str(text)?)),
+        }
     }
 
     /// Returns the value as text: a list as its lines, and an object as JSON.
@@ -60,19 +70,27 @@ impl ExactValue {
 
     /// Returns the part at a path such as `files.0.name`; `None` if there is none.
     pub(super) fn part(&self, path: &str) -> Option<&Self> {
-        let mut fields = path.split('.').filter(|field| !field.is_empty());
-        fields.try_fold(self, |value, field| match value {
-            Self::List(items) => items.get(field.parse::<usize>().ok()?),
-            Self::Object(fields) => fields.get(field),
-            Self::Null | Self::Literal(_) | Self::Text(_) => None,
-        })
+        let mut value = self;
+        for segment in path.split('.').filter(|segment| !segment.is_empty()) {
+            value = match value {
+                Self::List(items) => {
+                    let index: usize = segment.parse().ok()?;
+                    items.get(index)?
+                }
+                Self::Object(fields) => fields.get(segment)?,
+                Self::Null | Self::Literal(_) | Self::Text(_) => return None,
+            };
+        }
+
+        Some(value)
     }
 }
 
 /// Writes the value as JSON.
 impl fmt::Display for ExactValue {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&serde_json::to_string(self).map_err(|_impossible| fmt::Error)?)
+        let json = serde_json::to_string(self).map_err(|_impossible| fmt::Error)?;
+        f.write_str(&json)
     }
 }
 

@@ -1,4 +1,7 @@
 //! API views of workflows.
+//!
+//! The panel and the command line show workflows in these forms. A workflow records only the ids of
+//! its tasks, so the views look into the task table to tell a queued step from a running step.
 
 use covey_types::{
     event::Excerpt,
@@ -8,7 +11,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-use super::{PartPhase, StepRun, StepState, Workflow, WorkflowPhase};
+use super::{StepRun, StepState, Workflow, WorkflowPhase};
 use crate::tasks::{Task, Tasks};
 
 /// Workflow without its steps.
@@ -65,7 +68,6 @@ impl Workflow {
     /// Returns the workflow without its steps, at `clock`.
     #[must_use]
     pub fn row(&self, clock: u64, tasks: &Tasks) -> WorkflowRow {
-        let has_step = |state| self.steps.values().any(|step| step_state(step, tasks) == state);
         WorkflowRow {
             name: self.name.clone(),
             state: self.phase,
@@ -75,10 +77,19 @@ impl Workflow {
             elapsed_ms: self.ended.unwrap_or(clock).saturating_sub(self.began) / 1_000_000,
             ended: self.steps.values().filter(|step| step.has_ended()).count(),
             total: self.steps.len(),
-            is_queued: self.phase == WorkflowPhase::Running
-                && has_step(StepState::Queued)
-                && !has_step(StepState::Running),
+            is_queued: self.is_queued(tasks),
         }
+    }
+
+    /// Returns `true` if steps wait for a free computer or agent, and no step is being worked on.
+    fn is_queued(&self, tasks: &Tasks) -> bool {
+        if self.phase != WorkflowPhase::Running {
+            return false;
+        }
+
+        let states: Vec<StepState> =
+            self.steps.values().map(|step| step_state(step, tasks)).collect();
+        states.contains(&StepState::Queued) && !states.contains(&StepState::Running)
     }
 
     /// Returns the workflow with its steps, at `clock`.
@@ -86,8 +97,10 @@ impl Workflow {
     pub fn view(&self, clock: u64, tasks: &Tasks) -> WorkflowView {
         let mut steps: Vec<StepView> =
             self.steps.iter().map(|(name, step)| step_view(name, step, tasks)).collect();
+
         // The sort is stable, so steps of one layer stay in the order of their names.
         steps.sort_by_key(|step| step.layer);
+
         WorkflowView { workflow: self.row(clock, tasks), steps }
     }
 
@@ -103,25 +116,48 @@ fn step_state(step: &StepRun, tasks: &Tasks) -> StepState {
     if step.state != StepState::Running {
         return step.state;
     }
-    let step_tasks = step.parts.iter().filter_map(|part| tasks.get(part.task?));
-    let is_queued = step_tasks.filter(|task| !task.is_over()).all(Task::is_queued);
+
+    let is_queued = step
+        .task_ids()
+        .filter_map(|id| tasks.get(id))
+        .filter(|task| !task.is_over())
+        .all(Task::is_queued);
     if is_queued { StepState::Queued } else { StepState::Running }
 }
 
 fn step_view(name: &str, step: &StepRun, tasks: &Tasks) -> StepView {
-    let step_tasks =
-        step.parts.iter().filter_map(|part| Some((part.task?, tasks.get(part.task?)?)));
-    let begun_jobs = step_tasks.filter(|(_, task)| task.spec.queue.is_job() && task.attempt > 0);
-    let has_ended = |phase: PartPhase| matches!(phase, PartPhase::Done | PartPhase::Failed);
+    // A step that succeeded after a retry still has the reason of its earlier failure.
+    let reason = if step.state == StepState::Done { None } else { step.reason.clone() };
+
     StepView {
         name: name.to_owned(),
         state: step_state(step, tasks),
         layer: step.layer,
         needs: step.needs.iter().cloned().collect(),
-        reason: step.reason.clone().filter(|_| step.state != StepState::Done),
-        tasks: step.parts.iter().filter_map(|part| part.task).collect(),
-        ended: step.parts.iter().filter(|part| has_ended(part.phase)).count(),
+        reason,
+        tasks: step.task_ids().collect(),
+        ended: step.parts.iter().filter(|part| part.has_ended()).count(),
         total: step.parts.len(),
-        job: begun_jobs.min_by_key(|(_, task)| task.failure().is_none()).map(|(id, _)| id),
+        job: representative_job(step, tasks),
     }
+}
+
+/// Returns the first job of a step that failed, or else the first job that began.
+fn representative_job(step: &StepRun, tasks: &Tasks) -> Option<u64> {
+    let mut first_begun = None;
+    for id in step.task_ids() {
+        let Some(task) = tasks.get(id) else { continue };
+        if !task.spec.queue.is_job() || task.attempt == 0 {
+            continue;
+        }
+
+        if task.failure().is_some() {
+            return Some(id);
+        }
+        if first_begun.is_none() {
+            first_begun = Some(id);
+        }
+    }
+
+    first_begun
 }

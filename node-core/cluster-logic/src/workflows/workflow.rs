@@ -1,4 +1,9 @@
 //! Workflow with the state of its steps, and the values that steps pass on.
+//!
+//! A [`Workflow`] has a `StepRun` for each step of its plan. A step runs as one *part*, or as one
+//! part per element of its list. This file defines that state, and builds the task of a part by
+//! replacing references such as `${build.stdout}` with earlier results. `progress.rs` decides when
+//! each part runs.
 
 use std::{
     cell::{Cell, RefCell},
@@ -157,10 +162,15 @@ enum StepValue {
 
 impl StepRun {
     pub(super) fn new(layer: u32, needs: BTreeSet<String>, is_used: bool) -> Self {
-        let state = StepState::Waiting;
-        let reason = None;
-        let parts = Vec::new();
-        Self { state, layer, needs, is_used, order: 0, reason, parts }
+        Self {
+            state: StepState::Waiting,
+            layer,
+            needs,
+            is_used,
+            order: 0,
+            reason: None,
+            parts: Vec::new(),
+        }
     }
 
     /// Returns `true` unless the step runs, or may still run.
@@ -168,11 +178,48 @@ impl StepRun {
         !matches!(self.state, StepState::Waiting | StepState::Running)
     }
 
+    /// Returns `true` while the step or its undo runs.
+    pub(super) fn is_in_progress(&self) -> bool {
+        matches!(self.state, StepState::Running | StepState::Undoing)
+    }
+
     /// Returns `true` for a step in progress whose parts have all ended.
     pub(super) fn is_complete(&self) -> bool {
-        let has_ended = |part: &StepPart| matches!(part.phase, PartPhase::Done | PartPhase::Failed);
-        matches!(self.state, StepState::Running | StepState::Undoing)
-            && self.parts.iter().all(has_ended)
+        self.is_in_progress() && self.parts.iter().all(StepPart::has_ended)
+    }
+
+    /// Iterates over the latest task of each part.
+    pub(super) fn task_ids(&self) -> impl Iterator<Item = u64> {
+        self.parts.iter().filter_map(|part| part.task)
+    }
+
+    /// Iterates over the files that the parts have produced.
+    fn files(&self) -> impl Iterator<Item = ContentId> {
+        self.parts.iter().filter_map(|part| part.files)
+    }
+}
+
+impl StepPart {
+    pub(super) fn has_ended(&self) -> bool {
+        matches!(self.phase, PartPhase::Done | PartPhase::Failed)
+    }
+}
+
+impl StepValue {
+    /// Returns the value at `path`; for a step with a list, the list of the values of all runs.
+    /// Returns `None` if any run has nothing at that path.
+    fn select(&self, path: &str) -> Option<ExactValue> {
+        match self {
+            Self::Skipped => Some(ExactValue::Null),
+            Self::Single(value) => value.as_ref()?.part(path).cloned(),
+            Self::List(values) => {
+                let mut selected = Vec::new();
+                for value in values {
+                    selected.push(value.as_ref()?.part(path)?.clone());
+                }
+                Some(ExactValue::List(selected))
+            }
+        }
     }
 }
 
@@ -205,55 +252,77 @@ impl Workflow {
     /// Returns the files that the steps have produced so far, which later steps may need. Returns
     /// none unless the workflow is running and `node` owns it.
     pub(crate) fn files(&self, node: NodeId) -> impl Iterator<Item = ContentId> {
-        let files = self.steps.values().flat_map(|step| &step.parts).filter_map(|part| part.files);
-        files.filter(move |_| self.owner == node && !self.is_over())
+        let mut files: Vec<ContentId> = Vec::new();
+        if self.owner == node && !self.is_over() {
+            files.extend(self.steps.values().flat_map(StepRun::files));
+        }
+        files.into_iter()
     }
 
-    /// Returns the elements for which a step runs; `None` for a step without a list.
+    /// Returns the elements for which a step runs, each as JSON; `None` for a step without a list.
     pub(super) fn items(&self, name: &str) -> Result<Option<Vec<String>>, String> {
-        let each = self.plan.steps.get(name).and_then(|step| step.each.as_ref());
-        let Some(each) = each else { return Ok(None) };
-        let each = ExactValue::parse(each).map_err(|error| error.to_string())?;
+        let Some(step) = self.plan.steps.get(name) else { return Ok(None) };
+        let Some(each) = &step.each else { return Ok(None) };
+
+        let template = ExactValue::parse(each).map_err(|error| error.to_string())?;
         let values = ReferencedValues::new(self, None, Self::MAX_VALUES_BYTES);
-        let items = match fill(&each, &|reference: &str| values.find(reference))? {
+        let list = fill(&template, &|reference: &str| values.find(reference))?;
+
+        let items = match list {
             ExactValue::List(items) => items.iter().map(ExactValue::to_string).collect(),
-            ExactValue::Text(text) => {
-                let lines = text.lines().filter(|line| !line.trim().is_empty());
-                lines.map(|line| Value::from(line).to_string()).collect()
-            }
+            // A text, such as the output of a job, has one element per line.
+            ExactValue::Text(text) => text
+                .lines()
+                .filter(|line| !line.trim().is_empty())
+                .map(|line| Value::from(line).to_string())
+                .collect(),
             ExactValue::Null => Vec::new(),
             other @ (ExactValue::Literal(_) | ExactValue::Object(_)) => {
                 return Err(format!("`each` is a list or lines of text, not {other}"));
             }
         };
+
         Ok(Some(items))
     }
 
     /// Builds the next task of a part, with its references replaced by values. A job also gets the
     /// files of the steps that it needs.
     pub(super) fn task(&self, name: &str, part: &StepPart) -> Result<NewTask, String> {
-        let (plan, run) = self.plan.steps.get(name).zip(self.steps.get(name)).ok_or("no step")?;
+        let plan = self.plan.steps.get(name).ok_or("no step")?;
+        let run = self.steps.get(name).ok_or("no step")?;
+
         let is_undo = run.state == StepState::Undoing;
-        let template = plan.undo.as_ref().filter(|_| is_undo).unwrap_or(&plan.task);
+        let template = match &plan.undo {
+            Some(undo) if is_undo => undo,
+            _ => &plan.task,
+        };
         let mut task = NewTask { session: Some(self.name.clone()), ..template.clone() };
+
         // The values together must fit the size limit for the parameters of a task.
         let values = ReferencedValues::new(self, Some((name, part)), Tasks::MAX_TEXT);
         fill_payload(&mut task.payload, &|reference: &str| values.find(reference))?;
+
         if let TaskPayload::Job(spec) = &mut task.payload
             && !is_undo
         {
-            let dependencies = run.needs.iter().filter_map(|need| self.steps.get(need));
-            let files: Vec<ContentId> =
-                dependencies.flat_map(|step| &step.parts).filter_map(|part| part.files).collect();
+            let files: Vec<ContentId> = run
+                .needs
+                .iter()
+                .filter_map(|need| self.steps.get(need))
+                .flat_map(StepRun::files)
+                .collect();
             if !files.is_empty() {
                 spec.inputs = files;
             }
         }
+
+        // The signature covers the template, so the node that runs the job needs it to verify.
         if let Some(signature) = &mut task.signature
             && task.payload != template.payload
         {
             signature.template = Some(template.payload.clone());
         }
+
         Ok(task)
     }
 }
@@ -277,51 +346,60 @@ impl<'w> ReferencedValues<'w> {
     /// Returns the value of a reference; `None` if no step has the name.
     pub(super) fn find(&self, reference: &str) -> Result<Option<ExactValue>, String> {
         let (name, path) = split(reference);
+
+        // The value of a step is parsed only once, however many references use it.
         let mut parsed = self.parsed.borrow_mut();
         if !parsed.contains_key(name) {
             let Some(value) = self.parse(name) else { return Ok(None) };
             parsed.insert(name.to_owned(), value);
         }
-        let select = |value: Option<&ExactValue>| value?.part(path).cloned();
-        let referenced_value = match parsed.get(name) {
-            Some(StepValue::Single(value)) => select(value.as_ref()),
-            Some(StepValue::List(values)) => {
-                let parts = values.iter().map(|value| select(value.as_ref()));
-                parts.collect::<Option<_>>().map(ExactValue::List)
-            }
-            Some(StepValue::Skipped) | None => Some(ExactValue::Null),
+
+        let Some(value) = parsed.get(name).and_then(|value| value.select(path)) else {
+            return Err(format!("${{{reference}}} has no value"));
         };
-        let referenced_value =
-            referenced_value.ok_or_else(|| format!("${{{reference}}} has no value"))?;
-        let remaining_bytes =
-            self.remaining_bytes.get().checked_sub(referenced_value.to_text().len());
-        let too_large =
-            || format!("${{{reference}}} makes a text too long: pass large values on as files");
-        self.remaining_bytes.set(remaining_bytes.ok_or_else(too_large)?);
-        Ok(Some(referenced_value))
+
+        // Every use counts, so that repeating a reference cannot produce a text of unbounded size.
+        let bytes = value.to_text().len();
+        let Some(remaining_bytes) = self.remaining_bytes.get().checked_sub(bytes) else {
+            return Err(format!(
+                "${{{reference}}} makes a text too long: pass large values on as files"
+            ));
+        };
+        self.remaining_bytes.set(remaining_bytes);
+
+        Ok(Some(value))
     }
 
+    /// Parses the value of the step `name`, or the current item; `None` if the name is neither.
     fn parse(&self, name: &str) -> Option<StepValue> {
-        let parse_json = |value: Option<&String>| ExactValue::parse(value?).ok();
-        match self.current_part {
-            Some((_, part)) if name == ITEM && part.item.is_some() => {
-                return Some(StepValue::Single(parse_json(part.item.as_ref())));
+        if let Some((current_step, part)) = self.current_part {
+            if name == ITEM && part.item.is_some() {
+                return Some(StepValue::Single(parse_json(part.item.as_deref())));
             }
-            Some((step, part)) if name == step => {
-                return Some(StepValue::Single(parse_json(part.value.as_ref())));
+
+            // An undo that refers to its own step means the result of the part that it undoes.
+            if name == current_step {
+                return Some(StepValue::Single(parse_json(part.value.as_deref())));
             }
-            Some(_) | None => {}
         }
+
         let run = self.workflow.steps.get(name)?;
         if run.state == StepState::Skipped {
             return Some(StepValue::Skipped);
         }
+
         let has_list = self.workflow.plan.steps.get(name).is_some_and(|step| step.each.is_some());
-        let mut values = run.parts.iter().map(|part| parse_json(part.value.as_ref()));
-        Some(if has_list {
-            StepValue::List(values.collect())
-        } else {
-            StepValue::Single(values.next().flatten())
-        })
+        if has_list {
+            let values = run.parts.iter().map(|part| parse_json(part.value.as_deref())).collect();
+            return Some(StepValue::List(values));
+        }
+
+        let value = run.parts.first().and_then(|part| parse_json(part.value.as_deref()));
+        Some(StepValue::Single(value))
     }
+}
+
+/// Parses a stored item or result; `None` if there is none, or if it is not JSON.
+fn parse_json(json: Option<&str>) -> Option<ExactValue> {
+    ExactValue::parse(json?).ok()
 }

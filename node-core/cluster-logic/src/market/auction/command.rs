@@ -1,4 +1,8 @@
 //! Auction commands and their responses.
+//!
+//! A seller creates an auction for a *lot*, the thing on sale. Bidders send *offers*, whose type
+//! depends on the kind of the auction. The state machine has no timers, so one member, the
+//! *steward* of the auction, proposes the end of each phase at its deadline.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -59,7 +63,9 @@ impl AuctionCommand {
 /// Terms of an auction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AuctionTerms {
+    /// Name of the kind of auction, such as `english`.
     pub kind: String,
+    /// Description of the thing on sale.
     pub lot: String,
     /// Duration of the bidding.
     pub duration: Duration,

@@ -8,6 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::market::auction::{AuctionError, AuctionKind, AuctionOptions, Mechanism};
 
+/// Declares the modules of the kinds, and the enum `Rules` that dispatches to them. Each entry
+/// names a module, and the type in it that implements `Mechanism`.
 macro_rules! kinds {
     ($($file:ident $variant:ident),+ $(,)?) => {
         $(mod $file;

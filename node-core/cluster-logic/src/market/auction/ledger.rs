@@ -1,11 +1,15 @@
 //! Ledger access for auction mechanisms: holds for bids, and payments at the end.
+//!
+//! A *hold* sets credits of a bidder aside, so that they cannot be spent twice. It ends in a sale,
+//! a refund or a forfeit. The kinds of auctions move credits only through [`AuctionLedger`], which
+//! ties each hold to its auction, and lists the final payments in the outcome.
 
 use covey_types::{account::Account, credits::Credits};
 
 use crate::market::{
     Ledger, ProposalOrigin,
     auction::{AuctionError, AuctionOutcome, AuctionPayment, PaymentReason, Sale},
-    ledger::{CreditHold, CreditHoldEnd, PostingReason},
+    ledger::{CreditHold, CreditHoldEnd, LedgerError, PostingReason},
 };
 
 /// Ledger, restricted to one auction.
@@ -39,6 +43,7 @@ impl AuctionLedger<'_> {
     /// [`AuctionError::Ledger`] for insufficient credits.
     pub fn hold(&mut self, from: &Account, amount: Credits) -> Result<u64, AuctionError> {
         self.ledger.check_hold(from, amount)?;
+
         let end = CreditHoldEnd::Auction(self.auction);
         let hold = CreditHold { from: from.clone(), amount, end };
         Ok(self.ledger.create_hold(self.origin, hold))
@@ -64,17 +69,18 @@ impl AuctionLedger<'_> {
     /// [`AuctionError::Ledger`] for insufficient credits.
     pub fn check_can_pay(&self, hold: u64, amount: Credits) -> Result<(), AuctionError> {
         let Some(credit_hold) = self.ledger.hold(hold) else {
-            return Err(crate::market::ledger::LedgerError::UnknownHold { hold }.into());
+            return Err(LedgerError::UnknownHold { hold }.into());
         };
+
         let remainder = amount.saturating_sub(credit_hold.amount);
-        if remainder.is_zero() {
-            Ok(())
-        } else {
-            Ok(self.ledger.check_balance(&credit_hold.from, remainder)?)
+        if !remainder.is_zero() {
+            self.ledger.check_balance(&credit_hold.from, remainder)?;
         }
+        Ok(())
     }
 
-    /// Replaces the hold `old_hold` with a hold of `amount`, after a check with [`Self::check_can_pay`].
+    /// Replaces `old_hold` with a hold of `amount`, and returns the number of the new hold. To
+    /// raise the amount, the caller must first check it with [`Self::check_can_pay`].
     pub fn replace_hold(&mut self, old_hold: u64, amount: Credits) -> u64 {
         let Some((from, _)) = self.ledger.release(self.origin, old_hold) else { return old_hold };
         let end = CreditHoldEnd::Auction(self.auction);
@@ -89,13 +95,7 @@ impl AuctionLedger<'_> {
     /// Releases a hold, and records the refund in the outcome.
     pub fn refund(&mut self, outcome: &mut AuctionOutcome, hold: u64) {
         if let Some((account, amount)) = self.ledger.release(self.origin, hold) {
-            let to = account.clone();
-            outcome.payments.push(AuctionPayment {
-                from: account,
-                to,
-                amount,
-                reason: PaymentReason::Refund,
-            });
+            outcome.payments.push(refund_payment(account, amount));
         }
     }
 
@@ -104,24 +104,28 @@ impl AuctionLedger<'_> {
     pub fn sell(&mut self, outcome: &mut AuctionOutcome, hold: u64, bid: Credits, price: Credits) {
         let Some(winner) = self.ledger.hold(hold).map(|hold| hold.from.clone()) else { return };
 
-        let (seller, paid) = if let Some(seller) = self.seller {
+        let (recipient, paid) = if let Some(seller) = self.seller {
             let reason = PostingReason::Captured;
-            (seller.clone(), self.ledger.capture(self.origin, hold, reason, seller.clone(), price))
+            let captured = self.ledger.capture(self.origin, hold, reason, seller.clone(), price);
+            (seller.clone(), captured)
         } else {
-            let price = price.min(self.held_credits(hold));
-            self.replace_hold(hold, price);
-            (Account::Fees, price)
+            // A reservation is paid as it is served, so for now the hold only shrinks to the price.
+            let held_price = price.min(self.held_credits(hold));
+            self.replace_hold(hold, held_price);
+            (Account::Fees, held_price)
         };
-        let from = winner.clone();
-        let reason = PaymentReason::Payment;
-        outcome.payments.push(AuctionPayment { from, to: seller, amount: paid, reason });
+        outcome.payments.push(AuctionPayment {
+            from: winner.clone(),
+            to: recipient,
+            amount: paid,
+            reason: PaymentReason::Payment,
+        });
+
         let rest = bid.saturating_sub(paid);
         if !rest.is_zero() {
-            let from = winner.clone();
-            let to = winner.clone();
-            let reason = PaymentReason::Refund;
-            outcome.payments.push(AuctionPayment { from, to, amount: rest, reason });
+            outcome.payments.push(refund_payment(winner.clone(), rest));
         }
+
         outcome.sale = Some(Sale { winner, bid, price: paid });
     }
 
@@ -132,19 +136,21 @@ impl AuctionLedger<'_> {
 
         let amount =
             self.ledger.capture(self.origin, hold, PostingReason::Forfeited, Account::Fees, fee);
-        let from = credit_hold.from.clone();
-        let reason = PaymentReason::Forfeit;
-        outcome.payments.push(AuctionPayment { from, to: Account::Fees, amount, reason });
+        outcome.payments.push(AuctionPayment {
+            from: credit_hold.from.clone(),
+            to: Account::Fees,
+            amount,
+            reason: PaymentReason::Forfeit,
+        });
+
         let rest = credit_hold.amount.saturating_sub(amount);
         if !rest.is_zero() {
-            let to = credit_hold.from.clone();
-            let reason = PaymentReason::Refund;
-            outcome.payments.push(AuctionPayment {
-                from: credit_hold.from,
-                to,
-                amount: rest,
-                reason,
-            });
+            outcome.payments.push(refund_payment(credit_hold.from, rest));
         }
     }
+}
+
+/// Returns the record of a refund, which is listed as a payment of an account to itself.
+fn refund_payment(account: Account, amount: Credits) -> AuctionPayment {
+    AuctionPayment { from: account.clone(), to: account, amount, reason: PaymentReason::Refund }
 }

@@ -1,4 +1,7 @@
-//! State of an auction.
+//! State that auctions of all kinds have in common.
+//!
+//! The *lot* is the thing on sale. An auction may *solicit* bids: every node then asks its eligible
+//! agents, and reports how many it asked. The bids themselves are kept in the [`Rules`].
 
 use std::fmt;
 
@@ -18,6 +21,7 @@ use crate::market::{
 /// Open or closed auction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Auction {
+    /// Description of the thing on sale.
     pub lot: String,
     pub seller: Account,
     /// Node that proposed the auction.
@@ -35,12 +39,14 @@ pub struct Auction {
     pub solicits: bool,
     /// Solicitations by node.
     pub solicitations: Vec<AuctionTally>,
+    /// Kind of the auction, with its options and its bids.
     pub rules: Rules,
     /// Outcome of a closed auction.
     pub outcome: Option<AuctionOutcome>,
     /// Reason of the cancellation.
     pub reason: Option<String>,
-    /// Reservation that is the lot. Its seller is `fees`, so no bidder can close or cancel it.
+    /// Reservation that is on sale, if any. The seller of such an auction is the account `fees`, so
+    /// no bidder can close or cancel the auction.
     #[serde(default)]
     pub reservation: Option<ReservationTerms>,
 }

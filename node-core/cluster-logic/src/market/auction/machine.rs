@@ -1,7 +1,14 @@
 //! State machine of auctions.
+//!
+//! An auction sells a *lot* for credits, and each bid is backed by a hold in the ledger. This file
+//! enforces what all kinds of auction share: who may bid, until when, and who may close or cancel.
+//! The `Mechanism` of the kind decides who wins, and at which price.
+//!
+//! No timer runs here. When a deadline passes, the *steward* of the auction, the member that is
+//! selected to act for it, proposes the end of the phase.
 
 use std::{
-    collections::{BTreeMap, BTreeSet},
+    collections::{BTreeMap, BTreeSet, VecDeque},
     time::Duration,
 };
 
@@ -32,7 +39,7 @@ pub struct Auctions {
     /// Recently closed auctions by number.
     closed: BTreeMap<u64, Auction>,
     /// Numbers of the auctions in `closed`, in the order in which they closed.
-    ended: std::collections::VecDeque<u64>,
+    ended: VecDeque<u64>,
 }
 
 impl Auctions {
@@ -72,27 +79,32 @@ impl Auctions {
                 if offers.len() > AuctionCommand::MAX_OFFERS {
                     return Err(AuctionError::Full { capacity: AuctionCommand::MAX_OFFERS });
                 }
-                let apply_offer = |(party, offer): (Party, AuctionOffer)| {
-                    self.submit_offer(ledger, origin, auction, &party, &offer, events)
-                };
-                Ok(AuctionResponse::Offered(offers.into_iter().map(apply_offer).collect()))
+
+                // Each offer succeeds or fails on its own.
+                let mut results = Vec::new();
+                for (party, offer) in offers {
+                    let result = self.submit_offer(ledger, origin, auction, &party, &offer, events);
+                    results.push(result);
+                }
+                Ok(AuctionResponse::Offered(results))
             }
             AuctionCommand::Proceed { auction, phase } => {
                 self.check_due(origin.clock, auction, phase)?;
-                Ok(AuctionResponse::Proceeded {
-                    phase: self.end_phase(ledger, origin, auction, events),
-                })
+
+                let next_phase = self.end_phase(ledger, origin, auction, events);
+                Ok(AuctionResponse::Proceeded { phase: next_phase })
             }
             AuctionCommand::Close { auction, seller } => {
                 self.check_seller(ledger, origin, auction, &seller)?;
+
                 ledger.record_instance(origin.by, &seller);
-                Ok(AuctionResponse::Proceeded {
-                    phase: self.end_phase(ledger, origin, auction, events),
-                })
+                let next_phase = self.end_phase(ledger, origin, auction, events);
+                Ok(AuctionResponse::Proceeded { phase: next_phase })
             }
             AuctionCommand::Cancel { auction, seller, reason } => {
                 check_count("a reason", reason.len(), Self::MAX_TEXT_BYTES)?;
                 self.check_seller(ledger, origin, auction, &seller)?;
+
                 ledger.record_instance(origin.by, &seller);
                 self.cancel(ledger, origin, auction, reason, events)
             }
@@ -133,8 +145,13 @@ impl Auctions {
 
     /// Replaces the seller `from` of open auctions with `to`.
     pub(in crate::market) fn change_seller(&mut self, from: &Account, to: &Account) {
-        let numbers = self.open.iter().filter(|(_, auction)| auction.seller == *from);
-        let numbers: Vec<u64> = numbers.map(|(number, _)| number).collect();
+        let numbers: Vec<u64> = self
+            .open
+            .iter()
+            .filter(|(_, auction)| auction.seller == *from)
+            .map(|(number, _)| number)
+            .collect();
+
         for number in numbers {
             self.open.update(number, |auction| auction.seller.clone_from(to));
         }
@@ -160,21 +177,27 @@ impl Auctions {
         if self.open.len() >= Self::CAPACITY {
             return Err(AuctionError::Full { capacity: Self::CAPACITY });
         }
+
         let options = AuctionOptions::new(kind, &terms.options)?;
-        let nanos = terms.duration.saturating_nanos();
-        let closes = origin.clock.saturating_add(nanos);
+        let closes = origin.clock.saturating_add(terms.duration.saturating_nanos());
         let rules = Rules::open(kind, &options, origin.clock, closes)?;
+
         // The seller is paid unconditionally at the end, so the account must exist from the start.
         ledger.open(&account)?;
         ledger.record_instance(origin.by, seller);
+
         self.last = self.last.saturating_add(1);
-        let auction = self.last;
-        let lot = Excerpt::new(&terms.lot);
-        let kind = kind.name.to_owned();
-        let seller = account.clone();
-        events.push(EventKind::AuctionOpened { auction, auction_kind: kind, lot, seller });
-        let new_auction = Auction {
+        let number = self.last;
+        events.push(EventKind::AuctionOpened {
+            auction: number,
+            auction_kind: kind.name.to_owned(),
+            lot: Excerpt::new(&terms.lot),
+            seller: account.clone(),
+        });
+
+        let auction = Auction {
             lot: terms.lot,
+            // The price of a reservation goes to the cluster, and not to any user.
             seller: if reservation.is_some() { Account::Fees } else { account },
             by: origin.by,
             opened: origin.clock,
@@ -189,8 +212,8 @@ impl Auctions {
             reason: None,
             reservation,
         };
-        self.open.insert(auction, new_auction);
-        Ok(auction)
+        self.open.insert(number, auction);
+        Ok(number)
     }
 
     /// Applies the offer of one party.
@@ -207,26 +230,34 @@ impl Auctions {
         let Some(auction) = self.open.get(number) else {
             return Err(self.offer_error(number, offer));
         };
-        let is_reservation = auction.reservation.is_some();
+
         if auction.seller == bidder {
             return Err(AuctionError::OwnAuction { auction: number, account: bidder });
         }
+
         // Jobs belong to computers, so an agent could not use a reservation.
-        if !auction.qualification.admits(&bidder) || (is_reservation && *party != Party::Owner) {
+        let can_use_lot = auction.reservation.is_none() || *party == Party::Owner;
+        if !auction.qualification.admits(&bidder) || !can_use_lot {
             return Err(AuctionError::NotQualified { auction: number, account: bidder });
         }
+
         let rules = auction.rules.mechanism();
         if rules.closes() <= origin.clock {
             return Err(late_offer_error(number, rules.phase(), offer));
         }
+
         let result = self.open.update(number, |auction| {
-            let Auction { seller, rules, .. } = auction;
-            let seller = (!is_reservation).then_some(&*seller);
+            let Auction { seller, rules, reservation, .. } = auction;
+            // No seller is paid for a reservation, because its price stays on hold ($3).
+            let seller = if reservation.is_some() { None } else { Some(&*seller) };
             let mut ledger = AuctionLedger { ledger, origin, auction: number, seller };
             rules.mechanism_mut().apply_offer(&mut ledger, &bidder, offer)
         });
-        let (response, outcome) =
-            result.ok_or(AuctionError::UnknownAuction { auction: number })??;
+        let Some(result) = result else {
+            return Err(AuctionError::UnknownAuction { auction: number });
+        };
+        let (response, outcome) = result?;
+
         ledger.record_instance(origin.by, party);
         if let Some(outcome) = outcome {
             self.close_with_outcome(origin, number, outcome, events);
@@ -242,19 +273,21 @@ impl Auctions {
         number: u64,
         events: &mut Vec<EventKind>,
     ) -> AuctionPhase {
-        let outcome = self.open.update(number, |auction| {
+        let result = self.open.update(number, |auction| {
             let Auction { seller, rules, phase, reservation, .. } = auction;
-            let seller = reservation.is_none().then_some(&*seller);
+            // No seller is paid for a reservation, because its price stays on hold ($3).
+            let seller = if reservation.is_some() { None } else { Some(&*seller) };
             let mut ledger = AuctionLedger { ledger, origin, auction: number, seller };
+
             let outcome = rules.mechanism_mut().end_phase(&mut ledger);
             *phase = rules.mechanism().phase();
-            // `Err` carries the next phase of an auction that stays open.
-            outcome.ok_or(*phase)
+            (outcome, *phase)
         });
+        let Some((outcome, next_phase)) = result else { return AuctionPhase::Cancelled };
+
         match outcome {
-            Some(Ok(outcome)) => self.close_with_outcome(origin, number, outcome, events),
-            Some(Err(phase)) => phase,
-            None => AuctionPhase::Cancelled,
+            Some(outcome) => self.close_with_outcome(origin, number, outcome, events),
+            None => next_phase,
         }
     }
 
@@ -270,25 +303,27 @@ impl Auctions {
         let Some(mut auction) = self.open.remove(number) else {
             return Err(AuctionError::UnknownAuction { auction: number });
         };
-        let account = auction.seller.clone();
-        let mut ledger = AuctionLedger { ledger, origin, auction: number, seller: Some(&account) };
+
+        let seller = auction.seller.clone();
+        let mut ledger = AuctionLedger { ledger, origin, auction: number, seller: Some(&seller) };
         auction.outcome = Some(auction.rules.mechanism_mut().refund(&mut ledger));
         auction.phase = AuctionPhase::Cancelled;
         auction.ended = origin.clock;
-        let lot = Excerpt::new(&auction.lot);
-        let kind = auction.rules.mechanism().kind().name.to_owned();
-        let cause = Excerpt::new(&reason);
+
         events.push(EventKind::AuctionCancelled {
             auction: number,
-            auction_kind: kind,
-            lot,
-            reason: cause,
+            auction_kind: auction.rules.mechanism().kind().name.to_owned(),
+            lot: Excerpt::new(&auction.lot),
+            reason: Excerpt::new(&reason),
         });
+
         auction.reason = Some(reason);
         self.store_closed(number, auction);
         Ok(AuctionResponse::Proceeded { phase: AuctionPhase::Cancelled })
     }
 
+    /// Records how many of its agents the proposing node asked for a bid, and which of them did not
+    /// answer in time. The record replaces any earlier record of that node.
     fn record_solicitation(
         &mut self,
         origin: &ProposalOrigin,
@@ -297,19 +332,23 @@ impl Auctions {
         mut silent: Vec<Name>,
     ) -> Result<AuctionResponse, AuctionError> {
         silent.truncate(Self::MAX_SILENT_AGENTS);
+
         let result = self.open.update(number, |auction| {
             let other_nodes =
                 auction.solicitations.iter().filter(|tally| tally.node != origin.by).count();
             if other_nodes >= Self::MAX_SOLICITATIONS {
                 return Err(AuctionError::Full { capacity: Self::MAX_SOLICITATIONS });
             }
+
             auction.solicitations.retain(|tally| tally.node != origin.by);
             auction.solicitations.push(AuctionTally { node: origin.by, solicited, silent });
             Ok(AuctionResponse::Noted)
         });
+
         result.unwrap_or_else(|| Err(self.not_open_error(number)))
     }
 
+    /// Closes an auction whose mechanism has decided the outcome, and returns its final phase.
     fn close_with_outcome(
         &mut self,
         origin: &ProposalOrigin,
@@ -321,6 +360,7 @@ impl Auctions {
         auction.phase =
             if outcome.sale.is_some() { AuctionPhase::Sold } else { AuctionPhase::Unsold };
         auction.ended = origin.clock;
+
         events.push(EventKind::AuctionClosed {
             auction: number,
             auction_kind: auction.rules.mechanism().kind().name.to_owned(),
@@ -329,16 +369,20 @@ impl Auctions {
             winner: outcome.sale.as_ref().map(|sale| sale.winner.clone()),
             price: outcome.sale.as_ref().map(|sale| sale.price),
         });
+
         debug_assert!(auction.outcome.is_none(), "$3: an auction has a second outcome");
         auction.outcome = Some(outcome);
+
         let phase = auction.phase;
         self.store_closed(number, auction);
         phase
     }
 
+    /// Keeps a closed auction. At the limit, the auction that closed first is forgotten.
     fn store_closed(&mut self, number: u64, auction: Auction) {
         self.closed.insert(number, auction);
         self.ended.push_back(number);
+
         if self.ended.len() > Self::MAX_CLOSED
             && let Some(oldest) = self.ended.pop_front()
         {
@@ -346,11 +390,14 @@ impl Auctions {
         }
     }
 
+    /// Checks that the auction is still in `phase`, and that the deadline has passed. This makes an
+    /// early or repeated proposal of a steward harmless.
     fn check_due(&self, now: u64, number: u64, phase: AuctionPhase) -> Result<(), AuctionError> {
         let auction = self.open.get(number).ok_or_else(|| self.not_open_error(number))?;
         if auction.phase != phase {
             return Err(AuctionError::WrongPhase { auction: number, phase: auction.phase });
         }
+
         let due = auction.due();
         if due > now {
             let retry_ms = due.saturating_sub(now).div_ceil(1_000_000);
@@ -359,6 +406,7 @@ impl Auctions {
         Ok(())
     }
 
+    /// Checks that `seller` may close or cancel the auction, which is possible only during bidding.
     fn check_seller(
         &self,
         ledger: &Ledger,
@@ -368,6 +416,7 @@ impl Auctions {
     ) -> Result<(), AuctionError> {
         let account = ledger.account_of(origin.by, seller)?;
         let auction = self.open.get(number).ok_or_else(|| self.not_open_error(number))?;
+
         if auction.seller != account {
             return Err(AuctionError::NotSeller { auction: number, account });
         }
@@ -379,14 +428,14 @@ impl Auctions {
 
     /// Returns the error for an offer to an auction that is not open.
     fn offer_error(&self, number: u64, offer: &AuctionOffer) -> AuctionError {
-        match (self.closed.get(&number), offer) {
-            (Some(closed_auction), AuctionOffer::Reveal { .. })
-                if closed_auction.phase != AuctionPhase::Cancelled =>
-            {
-                AuctionError::RevealEnded { auction: number }
-            }
-            (Some(_) | None, _) => self.not_open_error(number),
+        if let Some(auction) = self.closed.get(&number)
+            && auction.phase != AuctionPhase::Cancelled
+            && matches!(offer, AuctionOffer::Reveal { .. })
+        {
+            return AuctionError::RevealEnded { auction: number };
         }
+
+        self.not_open_error(number)
     }
 
     fn not_open_error(&self, auction: u64) -> AuctionError {
@@ -412,20 +461,23 @@ fn late_offer_error(auction: u64, phase: AuctionPhase, offer: &AuctionOffer) -> 
 
 /// Validates the terms of a new auction, and returns its kind.
 fn check_terms(terms: &AuctionTerms) -> Result<&'static AuctionKind, AuctionError> {
-    let kind = KINDS.iter().find(|kind| kind.name == terms.kind);
-    let kind =
-        kind.ok_or_else(|| AuctionError::UnknownKind { kind: Excerpt::new(&terms.kind).into() })?;
+    let Some(kind) = KINDS.iter().find(|kind| kind.name == terms.kind) else {
+        return Err(AuctionError::UnknownKind { kind: Excerpt::new(&terms.kind).into() });
+    };
+
     check_count("the description of the lot", terms.lot.len(), Auctions::MAX_TEXT_BYTES)?;
     check_count(
         "the list of bidders",
         terms.qualification.bidders.len(),
         AuctionQualification::MAX_ACCOUNTS,
     )?;
+
     if terms.duration < Auctions::MIN_DURATION || terms.duration > Auctions::MAX_DURATION {
         let min_ms = Auctions::MIN_DURATION.saturating_millis();
         let max_ms = Auctions::MAX_DURATION.saturating_millis();
         return Err(AuctionError::Duration { min_ms, max_ms });
     }
+
     Ok(kind)
 }
 

@@ -1,4 +1,8 @@
 //! Interface of an auction kind.
+//!
+//! Each kind of auction (English, Dutch, first-price, Vickrey) implements [`Mechanism`]. The state
+//! machine of auctions checks the bidder and the deadline first, so a mechanism only has to rank
+//! the bids, and to move the credits through the ledger that it is given.
 
 use covey_types::{account::Account, credits::Credits};
 
@@ -89,8 +93,7 @@ pub trait Mechanism {
     fn bids(&self) -> u64;
 
     /// Returns the unrevealed commitment of `account`.
-    fn unrevealed_commitment(&self, account: &Account) -> Option<[u8; 32]> {
-        let _ = account;
+    fn unrevealed_commitment(&self, _account: &Account) -> Option<[u8; 32]> {
         None
     }
 

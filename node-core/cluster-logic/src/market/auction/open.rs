@@ -1,4 +1,7 @@
 //! Open auctions, with an index by due time.
+//!
+//! Nodes look for the next deadline, and for the auctions in which they must ask their agents for
+//! an offer. Two indexes answer this without a scan of all auctions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -55,6 +58,7 @@ impl OpenAuctions {
         number: u64,
         change: impl FnOnce(&mut Auction) -> T,
     ) -> Option<T> {
+        // The change may move the deadline or the phase, which are keys of the indexes.
         let mut auction = self.remove(number)?;
         let result = change(&mut auction);
         self.insert(number, auction);

@@ -1,4 +1,7 @@
 //! Options of auction kinds: integers with a name, a unit and a range.
+//!
+//! Each kind of auction declares its options, such as a reserve price. The seller's values are
+//! validated against these declarations once, when the auction is created.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -39,7 +42,7 @@ impl AuctionOptionSpec {
     #[must_use]
     pub const fn credits(name: &'static str, default: Option<u64>, doc: &'static str) -> Self {
         // Zero is valid only for an option whose default is zero.
-        let min = if let Some(min @ 0) = default { min } else { 1 };
+        let min = if matches!(default, Some(0)) { 0 } else { 1 };
         // The largest integer that JavaScript represents exactly.
         let max = (1 << 53) - 1;
         Self { name, unit: AuctionUnit::Credits, default, min, max, doc }
@@ -72,27 +75,34 @@ impl AuctionOptions {
         kind: &AuctionKind,
         requested: &BTreeMap<String, u64>,
     ) -> Result<Self, AuctionError> {
-        let is_known = |name: &String| kind.options.iter().any(|option| option.name == name);
-        if let Some(option) = requested.keys().find(|name| !is_known(name)) {
-            return Err(AuctionError::UnknownOption {
-                kind: kind.name.to_owned(),
-                option: option.clone(),
-            });
+        for name in requested.keys() {
+            let is_known = kind.options.iter().any(|option| option.name == name);
+            if !is_known {
+                return Err(AuctionError::UnknownOption {
+                    kind: kind.name.to_owned(),
+                    option: name.clone(),
+                });
+            }
         }
+
         let mut values = BTreeMap::new();
         for option in kind.options {
-            let value = requested.get(option.name).copied().or(option.default);
-            let bounds = option.min..=option.max;
-            let Some(value) = value.filter(|value| bounds.contains(value)) else {
+            let given = requested.get(option.name).copied();
+            if let Some(value) = given.or(option.default)
+                && (option.min..=option.max).contains(&value)
+            {
+                values.insert(option.name, value);
+            } else {
+                // A required option that is missing is reported with the value zero.
                 return Err(AuctionError::OptionOutOfRange {
                     option: option.name.to_owned(),
-                    value: requested.get(option.name).copied().unwrap_or_default(),
+                    value: given.unwrap_or_default(),
                     min: option.min,
                     max: option.max,
                 });
-            };
-            values.insert(option.name, value);
+            }
         }
+
         Ok(Self(values))
     }
 

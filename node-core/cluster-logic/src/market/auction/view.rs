@@ -1,4 +1,7 @@
 //! Auctions for display, with a representation for each style of bidding.
+//!
+//! The command line and the panel show these types. The replicated state counts nanoseconds of the
+//! Raft clock, which mean nothing to a client, so the views carry durations in milliseconds.
 
 use covey_types::{account::Account, credits::Credits, ids::NodeId, time::Wall};
 use serde::{Deserialize, Serialize};
@@ -187,16 +190,20 @@ impl From<&AuctionOptionSpec> for AuctionOptionView {
 }
 
 impl Auction {
-    /// Returns the auction for display at `clock`; `with_details` includes the bids and all payments.
+    /// Returns the auction for display at `clock`. Bids and payments are included only
+    /// `with_details`.
     #[must_use]
     pub fn view(&self, auction: u64, clock: u64, with_details: bool) -> AuctionView {
         let rules = self.rules.mechanism();
         let is_closed = self.phase.is_over();
         let end = if is_closed { self.ended } else { clock };
+        let remaining_ms = self.due().saturating_sub(clock) / 1_000_000;
+
         let mut outcome = self.outcome.clone();
-        if let (Some(outcome), false) = (&mut outcome, with_details) {
+        if !with_details && let Some(outcome) = &mut outcome {
             outcome.payments.clear();
         }
+
         AuctionView {
             auction,
             kind: rules.kind().name.to_owned(),
@@ -206,15 +213,15 @@ impl Auction {
             phase: self.phase,
             at: self.at,
             elapsed_ms: end.saturating_sub(self.opened) / 1_000_000,
-            remaining_ms: (!is_closed).then(|| self.due().saturating_sub(clock) / 1_000_000),
-            min_bid: rules.current_price(clock).filter(|_| !is_closed),
+            remaining_ms: if is_closed { None } else { Some(remaining_ms) },
+            min_bid: if is_closed { None } else { rules.current_price(clock) },
             leader: rules.leader().cloned(),
             bids: rules.bids(),
             qualification: self.qualification.clone(),
             solicits: self.solicits,
             solicitations: self.solicitations.clone(),
             rule: rules.kind().rule.to_owned(),
-            bidding: with_details.then(|| rules.view(end)),
+            bidding: if with_details { Some(rules.view(end)) } else { None },
             outcome,
             reason: self.reason.clone(),
             reservation: self.reservation.clone(),

@@ -1,4 +1,7 @@
 //! Audit of the ledger: recomputes balances from the kept postings.
+//!
+//! An audit changes nothing. It checks that credits are conserved ($1), and that the escrow account
+//! covers exactly the open holds ($2), and lists every inconsistency that it finds.
 
 use std::collections::BTreeMap;
 
@@ -64,23 +67,21 @@ pub enum LedgerFault {
     },
 }
 
+/// The two amounts of a paid task that must be equal.
+#[derive(Default)]
+struct TaskAmounts {
+    held: Credits,
+    price: Credits,
+}
+
 impl Ledger {
     /// Recomputes every balance from the carried-forward sums and the kept postings, and checks the
     /// invariants $1 and $2.
     #[must_use]
     pub fn audit(&self) -> LedgerAudit {
-        let mut computed: BTreeMap<&Account, i64> =
-            self.accounts.iter().map(|(account, state)| (account, state.forward)).collect();
-        let mut add = |account, delta: i64| {
-            let sum = computed.entry(account).or_default();
-            *sum = sum.saturating_add(delta);
-        };
-        for posting in &self.postings {
-            add(&posting.debit, posting.amount.signed().saturating_neg());
-            add(&posting.credit, posting.amount.signed());
-        }
         let mut faults = Vec::new();
-        for (account, computed) in computed {
+
+        for (account, computed) in self.recompute_balances() {
             let balance = self.balance(account);
             if balance != computed {
                 faults.push(LedgerFault::Balance { account: account.clone(), balance, computed });
@@ -89,29 +90,34 @@ impl Ledger {
                 faults.push(LedgerFault::Overdrawn { account: account.clone(), balance });
             }
         }
-        let balances = self.accounts.values().map(|balance| balance.balance);
-        let sum = balances.fold(0, i64::saturating_add);
+
+        // $1: every posting takes from one account what it gives to another.
+        let sum = self.accounts.values().map(|state| state.balance).fold(0, i64::saturating_add);
         if sum != 0 {
             faults.push(LedgerFault::Sum { sum });
         }
-        let amounts = self.holds.values().map(|hold| hold.amount.signed());
+
+        // $2: the escrow account contains the credits on hold, and nothing else.
         let escrow = self.balance(&Account::Escrow);
-        let held = amounts.fold(0, i64::saturating_add);
+        let held =
+            self.holds.values().map(|hold| hold.amount.signed()).fold(0, i64::saturating_add);
         if held != escrow {
             faults.push(LedgerFault::Escrow { escrow, held });
         }
-        let pairs = self.postings.iter().zip(self.postings.iter().skip(1));
-        let gaps =
-            pairs.filter(|(previous, next)| previous.number.saturating_add(1) != next.number);
-        faults.extend(gaps.map(|(previous, _)| LedgerFault::Gap { number: previous.number }));
-        let credits = |amount: i64| Credits::new(amount.unsigned_abs()).unwrap_or(Credits::MAX);
+
+        for (previous, next) in self.postings.iter().zip(self.postings.iter().skip(1)) {
+            if previous.number.saturating_add(1) != next.number {
+                faults.push(LedgerFault::Gap { number: previous.number });
+            }
+        }
+
         LedgerAudit {
             accounts: self.accounts.len(),
             postings: self.postings.len(),
             posted: self.last_posting(),
             holds: self.holds.len(),
-            issued: credits(self.balance(&Account::Issue)),
-            held: credits(held),
+            issued: magnitude(self.balance(&Account::Issue)),
+            held: magnitude(held),
             faults,
         }
     }
@@ -122,18 +128,46 @@ impl Ledger {
         &self,
         prices: impl IntoIterator<Item = (u64, Credits)>,
     ) -> Vec<LedgerFault> {
-        // For each task: the credits on hold, and the price.
-        let mut sums: BTreeMap<u64, (Credits, Credits)> =
-            prices.into_iter().map(|(task, price)| (task, (Credits::ZERO, price))).collect();
+        let mut tasks: BTreeMap<u64, TaskAmounts> = BTreeMap::new();
+        for (task, price) in prices {
+            tasks.insert(task, TaskAmounts { held: Credits::ZERO, price });
+        }
+
         for hold in self.holds.values() {
             if let CreditHoldEnd::Task(task) = hold.end {
-                let (held, _) = sums.entry(task).or_default();
-                *held = held.checked_add(hold.amount).unwrap_or(Credits::MAX);
+                // A hold without an open task gets the price zero, and so shows up as a fault.
+                let amounts = tasks.entry(task).or_default();
+                amounts.held = amounts.held.checked_add(hold.amount).unwrap_or(Credits::MAX);
             }
         }
-        let mismatches = sums.into_iter().filter(|(_, (held, price))| held != price);
-        mismatches
-            .map(|(task, (held, price))| LedgerFault::Task { task, held, pays: price })
-            .collect()
+
+        let mut faults = Vec::new();
+        for (task, TaskAmounts { held, price }) in tasks {
+            if held != price {
+                faults.push(LedgerFault::Task { task, held, pays: price });
+            }
+        }
+        faults
     }
+
+    /// Returns the balance that each account should have according to its postings.
+    fn recompute_balances(&self) -> BTreeMap<&Account, i64> {
+        let mut balances: BTreeMap<&Account, i64> =
+            self.accounts.iter().map(|(account, state)| (account, state.forward)).collect();
+
+        for posting in &self.postings {
+            let amount = posting.amount.signed();
+            let payer = balances.entry(&posting.debit).or_default();
+            *payer = payer.saturating_sub(amount);
+            let recipient = balances.entry(&posting.credit).or_default();
+            *recipient = recipient.saturating_add(amount);
+        }
+
+        balances
+    }
+}
+
+/// Returns the absolute value of `amount` as credits.
+fn magnitude(amount: i64) -> Credits {
+    Credits::new(amount.unsigned_abs()).unwrap_or(Credits::MAX)
 }

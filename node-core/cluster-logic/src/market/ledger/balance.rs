@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 /// Balance and posting totals of an account.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AccountBalance {
+    /// Credits that the account can spend. Only the account `issue` is ever negative.
     pub balance: i64,
     /// Sum of the postings that are no longer kept.
     pub(super) forward: i64,

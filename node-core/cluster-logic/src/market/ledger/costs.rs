@@ -1,4 +1,7 @@
 //! Payments by account and purpose.
+//!
+//! Payments for tasks and auctions pass through the escrow account in two postings: first a hold,
+//! and later its capture. This report joins the two, so that it shows who really paid.
 
 use std::collections::BTreeMap;
 
@@ -32,6 +35,13 @@ pub enum CostPurpose {
     Transfer,
 }
 
+/// Running totals of one account for one purpose.
+#[derive(Default)]
+struct CostTotals {
+    paid: Credits,
+    received: Credits,
+}
+
 impl Ledger {
     /// Returns the payments since `since`, summed by account and purpose.
     ///
@@ -39,35 +49,39 @@ impl Ledger {
     /// posting of its hold is no longer kept.
     #[must_use]
     pub fn costs(&self, since: Wall) -> Vec<CostView> {
-        let mut payers: BTreeMap<u64, &Account> = BTreeMap::new();
-        // For each account and purpose: the credits paid, and the credits received.
-        let mut sums: BTreeMap<(&Account, CostPurpose), (Credits, Credits)> = BTreeMap::new();
+        let mut payer_by_hold: BTreeMap<u64, &Account> = BTreeMap::new();
+        let mut totals: BTreeMap<(&Account, CostPurpose), CostTotals> = BTreeMap::new();
+
         for posting in &self.postings {
             let payer = match posting.reason {
                 PostingReason::Held(hold) => {
-                    payers.insert(hold, &posting.debit);
-                    None
+                    // Holds from before `since` matter too, because they may be captured later.
+                    payer_by_hold.insert(hold, &posting.debit);
+                    continue;
                 }
                 PostingReason::Captured(hold) | PostingReason::Forfeited(hold) => {
-                    payers.get(&hold).copied()
+                    let Some(&payer) = payer_by_hold.get(&hold) else { continue };
+                    payer
                 }
-                PostingReason::Transferred => Some(&posting.debit),
-                PostingReason::Issued | PostingReason::Released(_) => None,
+                PostingReason::Transferred => &posting.debit,
+                PostingReason::Issued | PostingReason::Released(_) => continue,
             };
-            let Some(payer) = payer.filter(|_| posting.at >= since) else { continue };
+            if posting.at < since {
+                continue;
+            }
+
             let purpose = CostPurpose::from_context(&posting.within);
-            let (paid, _) = sums.entry((payer, purpose)).or_default();
-            *paid = saturating_add(*paid, posting.amount);
-            let (_, received) = sums.entry((&posting.credit, purpose)).or_default();
-            *received = saturating_add(*received, posting.amount);
+            let payer_totals = totals.entry((payer, purpose)).or_default();
+            payer_totals.paid = saturating_add(payer_totals.paid, posting.amount);
+            let recipient_totals = totals.entry((&posting.credit, purpose)).or_default();
+            recipient_totals.received = saturating_add(recipient_totals.received, posting.amount);
         }
-        let view = |((account, purpose), (paid, received)): ((&Account, _), _)| CostView {
-            account: account.clone(),
-            purpose,
-            paid,
-            received,
-        };
-        sums.into_iter().map(view).collect()
+
+        let mut views = Vec::new();
+        for ((account, purpose), CostTotals { paid, received }) in totals {
+            views.push(CostView { account: account.clone(), purpose, paid, received });
+        }
+        views
     }
 }
 

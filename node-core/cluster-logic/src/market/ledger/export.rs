@@ -50,9 +50,8 @@ impl From<&Posting> for PostingView {
 pub fn csv(postings: &[PostingView]) -> String {
     let mut text =
         "posting,at_ms,proposal,by,reason,hold,auction,task,debit,credit,amount\r\n".to_owned();
+
     for posting in postings {
-        let or_empty =
-            |number: Option<u64>| number.map(|number| number.to_string()).unwrap_or_default();
         let fields = [
             posting.posting.to_string(),
             posting.at.0.to_string(),
@@ -69,5 +68,11 @@ pub fn csv(postings: &[PostingView]) -> String {
         text.push_str(&fields.join(","));
         text.push_str("\r\n");
     }
+
     text
+}
+
+/// Formats an optional number as a field, which is empty for `None`.
+fn or_empty(number: Option<u64>) -> String {
+    number.map(|number| number.to_string()).unwrap_or_default()
 }

@@ -1,4 +1,7 @@
 //! Holds: credits reserved in escrow.
+//!
+//! A hold moves credits from the payer to the escrow account, so that they cannot be spent twice.
+//! When the hold ends, the credits are *captured* for the recipient, or *released* to the payer.
 
 use covey_types::{account::Account, credits::Credits};
 use serde::{Deserialize, Serialize};
@@ -60,10 +63,17 @@ impl CreditHold {
             }
             CreditHoldEnd::Auction(_) | CreditHoldEnd::Task(_) => (None, None),
         };
-        let from = self.from.clone();
-        let amount = self.amount;
         let PostingContext { auction, task } = self.context();
-        CreditHoldView { hold, from, to, amount, remaining_ms, auction, task }
+
+        CreditHoldView {
+            hold,
+            from: self.from.clone(),
+            to,
+            amount: self.amount,
+            remaining_ms,
+            auction,
+            task,
+        }
     }
 
     /// Returns the auction or task that the hold belongs to.

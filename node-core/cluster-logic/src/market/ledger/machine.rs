@@ -1,4 +1,11 @@
 //! State machine of accounts and holds.
+//!
+//! Balances change only through *postings*, each of which moves credits from one account to
+//! another. A *hold* parks credits in the escrow account until they are captured for a recipient or
+//! released to the payer. Auctions, reservations and paid tasks are all built on holds.
+//!
+//! Every command runs all its checks before its first change, because an error must leave the state
+//! as it was.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -34,6 +41,14 @@ pub struct Ledger {
     posted: u64,
 }
 
+/// Details of a hold that ends at a deadline.
+struct TimedHold<'a> {
+    amount: Credits,
+    beneficiary: &'a Account,
+    /// Raft clock in nanoseconds.
+    deadline: u64,
+}
+
 impl Ledger {
     /// Maximum number of accounts. An empty account without kept postings is evicted for a new one.
     pub const MAX_ACCOUNTS: usize = 100_000;
@@ -60,6 +75,7 @@ impl Ledger {
         match command {
             LedgerCommand::Issue { to, amount } => {
                 self.check_issue(&to, amount)?;
+
                 events.push(EventKind::CreditsIssued { to: to.clone(), amount });
                 self.post(
                     origin,
@@ -74,6 +90,7 @@ impl Ledger {
                 let account = self.account_of(origin.by, &from)?;
                 self.check_transfer(&account, &to, amount)?;
                 self.ensure_capacity(&to)?;
+
                 self.record_instance(origin.by, &from);
                 self.post(
                     origin,
@@ -100,6 +117,7 @@ impl Ledger {
                 self.release(origin, hold);
             }
         }
+
         Ok(LedgerResponse::Posted { posting: self.posted })
     }
 
@@ -111,6 +129,8 @@ impl Ledger {
     pub fn account_of(&self, node: NodeId, party: &Party) -> Result<Account, LedgerError> {
         let account = party.account(node);
         let Party::Agent { name, epoch } = party else { return Ok(account) };
+
+        // An agent that has restarted or moved must not be charged by its previous instance ($5).
         let latest_instance = self.accounts.get(&account).and_then(|balance| balance.instance);
         match latest_instance {
             Some(instance) if instance.epoch > *epoch => {
@@ -119,7 +139,7 @@ impl Ledger {
             Some(instance) if instance.epoch == *epoch && instance.node != node => {
                 Err(LedgerError::WrongNode { agent: name.clone(), node: instance.node })
             }
-            Some(_) | None => Ok(account),
+            _ => Ok(account),
         }
     }
 
@@ -199,11 +219,13 @@ impl Ledger {
         if self.accounts.len() < Self::MAX_ACCOUNTS || self.accounts.contains_key(account) {
             return Ok(());
         }
-        let is_used = |balance: &AccountBalance| balance.balance != 0 || balance.posting_count > 0;
-        if self.accounts.values().filter(|balance| is_used(balance)).count() >= Self::MAX_ACCOUNTS {
+
+        let used = self.accounts.values().filter(|balance| balance.is_used()).count();
+        if used >= Self::MAX_ACCOUNTS {
             return Err(LedgerError::Full { capacity: Self::MAX_ACCOUNTS });
         }
-        self.accounts.retain(|_, balance| is_used(balance));
+
+        self.accounts.retain(|_, balance| balance.is_used());
         Ok(())
     }
 
@@ -214,19 +236,21 @@ impl Ledger {
         hold: CreditHold,
     ) -> u64 {
         self.held = self.held.saturating_add(1);
-        let debit = hold.from.clone();
-        let reason = PostingReason::Held(self.held);
-        self.post(origin, debit, Account::Escrow, hold.amount, reason, hold.context());
+        let number = self.held;
+
+        let reason = PostingReason::Held(number);
+        self.post(origin, hold.from.clone(), Account::Escrow, hold.amount, reason, hold.context());
         if let CreditHoldEnd::At { clock, .. } = hold.end {
-            self.schedule.insert((clock, self.held));
+            self.schedule.insert((clock, number));
         }
-        debug_assert!(!self.holds.contains_key(&self.held), "a hold number is used twice");
+
+        debug_assert!(!self.holds.contains_key(&number), "a hold number is used twice");
         debug_assert!(
             self.schedule.len() <= self.holds.len().saturating_add(1),
             "$2: an ended hold is scheduled"
         );
-        self.holds.insert(self.held, hold);
-        self.held
+        self.holds.insert(number, hold);
+        number
     }
 
     fn remove_hold(&mut self, number: u64) -> Option<CreditHold> {
@@ -245,6 +269,7 @@ impl Ledger {
         heir: &Account,
     ) -> Result<(), LedgerError> {
         self.ensure_capacity(heir)?;
+
         for hold in self.holds.values_mut() {
             if hold.from == *account {
                 hold.from.clone_from(heir);
@@ -255,8 +280,8 @@ impl Ledger {
                 to.clone_from(heir);
             }
         }
-        let balance = u64::try_from(self.balance(account)).unwrap_or_default();
-        let balance = Credits::new(balance).unwrap_or_default();
+
+        let balance = self.spendable(account);
         self.post(
             origin,
             account.clone(),
@@ -297,9 +322,11 @@ impl Ledger {
         amount: Credits,
     ) -> Credits {
         let Some(hold) = self.remove_hold(number) else { return Credits::ZERO };
+
         let paid = amount.min(hold.amount);
         let within = hold.context();
         self.post(origin, Account::Escrow, to, paid, reason(number), within.clone());
+
         let rest = hold.amount.saturating_sub(paid);
         self.post(
             origin,
@@ -309,7 +336,14 @@ impl Ledger {
             PostingReason::Released(number),
             within,
         );
+
         paid
+    }
+
+    /// Returns the balance of an account as credits; a negative balance counts as zero.
+    fn spendable(&self, account: &Account) -> Credits {
+        let balance = u64::try_from(self.balance(account)).unwrap_or_default();
+        Credits::new(balance).unwrap_or_default()
     }
 
     fn check_issue(&mut self, to: &Account, amount: Credits) -> Result<(), LedgerError> {
@@ -319,10 +353,14 @@ impl Ledger {
         if !to.is_payable() {
             return Err(LedgerError::NotPayable { account: to.clone() });
         }
+
+        // The account `issue` is negative by the total that was issued. A limit on that total keeps
+        // every other balance from overflowing.
         let issued = Credits::new(self.balance(&Account::Issue).unsigned_abs()).unwrap_or_default();
         if issued.checked_add(amount).is_none() {
             return Err(LedgerError::IssueFull { issued, max: Credits::MAX });
         }
+
         self.ensure_capacity(to)
     }
 
@@ -335,12 +373,12 @@ impl Ledger {
         if amount.is_zero() {
             return Err(LedgerError::ZeroAmount);
         }
-        let balance = self.balance(from);
-        if balance < amount.signed() {
-            let balance = u64::try_from(balance).ok().and_then(|value| Credits::new(value).ok());
-            let account = from.clone();
-            let balance = balance.unwrap_or_default();
-            return Err(LedgerError::Insufficient { account, balance, amount });
+        if self.balance(from) < amount.signed() {
+            return Err(LedgerError::Insufficient {
+                account: from.clone(),
+                balance: self.spendable(from),
+                amount,
+            });
         }
         Ok(())
     }
@@ -360,6 +398,7 @@ impl Ledger {
         self.check_balance(from, amount)
     }
 
+    /// Holds credits of `from` for the duration `span`, during which `to` may capture them.
     fn create_timed_hold(
         &mut self,
         origin: &ProposalOrigin,
@@ -373,18 +412,20 @@ impl Ledger {
             let max_ms = Self::MAX_HOLD_DURATION.saturating_millis();
             return Err(LedgerError::Duration { min_ms, max_ms });
         }
+
         let account = self.account_of(origin.by, from)?;
         self.check_transfer(&account, &to, amount)?;
         self.check_hold(&account, amount)?;
         self.ensure_capacity(&to)?;
+
         self.record_instance(origin.by, from);
-        let nanos = span.saturating_nanos();
-        let ends = origin.clock.saturating_add(nanos);
+        let ends = origin.clock.saturating_add(span.saturating_nanos());
         let end = CreditHoldEnd::At { clock: ends, to };
         let hold = self.create_hold(origin, CreditHold { from: account, amount, end });
         Ok(LedgerResponse::Held { hold, ends })
     }
 
+    /// Captures a timed hold at the request of its beneficiary `by`; in full without an `amount`.
     fn capture_for_party(
         &mut self,
         origin: &ProposalOrigin,
@@ -401,6 +442,7 @@ impl Ledger {
             return Err(LedgerError::ExceedsHold { hold: number, held: held_amount, amount });
         }
         self.ensure_capacity(&to)?;
+
         self.record_instance(origin.by, by);
         self.capture(origin, number, PostingReason::Captured, to, amount);
         Ok(())
@@ -414,18 +456,21 @@ impl Ledger {
         by: &Party,
     ) -> Result<(Credits, Account), LedgerError> {
         let account = self.account_of(origin.by, by)?;
-        let (held_amount, to, deadline) = self.timed_hold(number)?;
-        if *to != account {
+        let hold = self.timed_hold(number)?;
+        if *hold.beneficiary != account {
             return Err(LedgerError::NotBeneficiary { hold: number, account });
         }
-        if deadline <= origin.clock {
+
+        // The hold is over at its deadline, even if its expiry has not been proposed yet.
+        if hold.deadline <= origin.clock {
             return Err(LedgerError::HoldExpired { hold: number });
         }
-        Ok((held_amount, account))
+
+        Ok((hold.amount, account))
     }
 
     fn check_expired(&self, now: u64, number: u64) -> Result<(), LedgerError> {
-        let (_, _, deadline) = self.timed_hold(number)?;
+        let deadline = self.timed_hold(number)?.deadline;
         if deadline > now {
             let retry_ms = deadline.saturating_sub(now).div_ceil(1_000_000);
             return Err(LedgerError::TooEarly { hold: number, retry_ms });
@@ -433,16 +478,18 @@ impl Ledger {
         Ok(())
     }
 
-    /// Returns the amount, the beneficiary and the deadline of a hold. Holds of auctions and tasks
-    /// have no deadline, and yield an error.
-    fn timed_hold(&self, number: u64) -> Result<(Credits, &Account, u64), LedgerError> {
+    /// Looks up a hold with a deadline. Holds of auctions and tasks have none, and yield an error.
+    fn timed_hold(&self, number: u64) -> Result<TimedHold<'_>, LedgerError> {
         let hold = self.holds.get(&number).ok_or(LedgerError::UnknownHold { hold: number })?;
+
         match &hold.end {
             CreditHoldEnd::Auction(auction) => {
                 Err(LedgerError::AuctionHold { hold: number, auction: *auction })
             }
             CreditHoldEnd::Task(task) => Err(LedgerError::TaskHold { hold: number, task: *task }),
-            CreditHoldEnd::At { clock, to } => Ok((hold.amount, to, *clock)),
+            CreditHoldEnd::At { clock, to } => {
+                Ok(TimedHold { amount: hold.amount, beneficiary: to, deadline: *clock })
+            }
         }
     }
 
@@ -459,25 +506,25 @@ impl Ledger {
         if amount.is_zero() {
             return;
         }
+
         self.add_posting(&debit, amount.signed().saturating_neg());
         self.add_posting(&credit, amount.signed());
         debug_assert!(self.balance(&Account::Escrow) >= 0, "$2: escrow is overdrawn");
+
         self.posted = self.posted.saturating_add(1);
-        let number = self.posted;
-        let at = origin.at;
-        let proposal = origin.number;
-        let by = origin.by;
         self.postings.push_back(Posting {
-            number,
-            at,
-            proposal,
-            by,
+            number: self.posted,
+            at: origin.at,
+            proposal: origin.number,
+            by: origin.by,
             reason,
             within,
             debit,
             credit,
             amount,
         });
+
+        // An evicted posting is carried forward, so that an audit can still recompute the balances.
         if self.postings.len() > Self::MAX_POSTINGS
             && let Some(oldest) = self.postings.pop_front()
         {
@@ -488,6 +535,7 @@ impl Ledger {
 
     /// Adds one side of a new posting to the balance of `account`.
     fn add_posting(&mut self, account: &Account, delta: i64) {
+        // The lookup comes first because `entry` needs a clone of the account.
         if let Some(balance) = self.accounts.get_mut(account) {
             balance.add_posting(delta);
         } else {
@@ -505,6 +553,11 @@ impl Ledger {
 }
 
 impl AccountBalance {
+    /// Whether the account has credits or appears in a kept posting, and so must not be evicted.
+    fn is_used(&self) -> bool {
+        self.balance != 0 || self.posting_count > 0
+    }
+
     fn add_posting(&mut self, delta: i64) {
         self.balance = self.balance.saturating_add(delta);
         self.posting_count = self.posting_count.saturating_add(1);

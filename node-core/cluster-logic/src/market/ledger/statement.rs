@@ -1,4 +1,9 @@
 //! Account statements.
+//!
+//! Like a bank statement, a statement lists the newest postings of one account, each with the
+//! balance after it. Those balances are not stored, but derived from the current balance.
+
+use std::collections::BTreeMap;
 
 use covey_types::{account::Account, credits::Credits, ids::NodeId, time::Wall};
 use serde::{Deserialize, Serialize};
@@ -62,21 +67,28 @@ impl Ledger {
     #[must_use]
     pub fn statement(&self, account: &Account, limit: usize, clock: u64) -> Statement {
         let balance = self.balance(account);
+
         // Walk backwards from the current balance, and undo one posting after the other.
         let mut running_balance = balance;
-        let involves_account =
-            |posting: &&Posting| posting.debit == *account || posting.credit == *account;
-        let newest = self.postings.iter().rev().filter(involves_account).take(limit);
-        let mut lines: Vec<StatementLine> = newest
-            .map(|posting| {
+        let mut lines = Vec::new();
+        for posting in self.postings.iter().rev() {
+            if lines.len() >= limit {
+                break;
+            }
+            if posting.debit == *account || posting.credit == *account {
                 let line = statement_line(account, posting, running_balance);
                 running_balance = running_balance.saturating_sub(line.change);
-                line
-            })
-            .collect();
+                lines.push(line);
+            }
+        }
         lines.reverse();
-        let own_holds = self.holds().filter(|(_, hold)| hold.from == *account);
-        let holds = own_holds.map(|(number, hold)| hold.view(number, clock)).collect();
+
+        let holds = self
+            .holds()
+            .filter(|(_, hold)| hold.from == *account)
+            .map(|(number, hold)| hold.view(number, clock))
+            .collect();
+
         Statement {
             account: account.clone(),
             brought_forward: running_balance,
@@ -89,28 +101,35 @@ impl Ledger {
     /// Returns all accounts in order.
     #[must_use]
     pub fn account_views(&self) -> Vec<AccountView> {
-        let mut held_by_account = std::collections::BTreeMap::<&Account, Credits>::new();
+        let mut held_by_account: BTreeMap<&Account, Credits> = BTreeMap::new();
         for hold in self.holds.values() {
             let sum = held_by_account.entry(&hold.from).or_default();
             *sum = sum.checked_add(hold.amount).unwrap_or(Credits::MAX);
         }
-        let view = |(account, balance): (&Account, &super::AccountBalance)| AccountView {
-            account: account.clone(),
-            balance: balance.balance,
-            held: held_by_account.get(account).copied().unwrap_or_default(),
-            node: match account {
+
+        let mut views = Vec::new();
+        for (account, state) in &self.accounts {
+            let node = match account {
                 Account::Owner(node) => Some(*node),
-                Account::Agent(_) => balance.instance.map(|instance| instance.node),
+                Account::Agent(_) => state.instance.map(|instance| instance.node),
                 Account::Issue | Account::Fees | Account::Escrow => None,
-            },
-        };
-        self.accounts.iter().map(view).collect()
+            };
+            views.push(AccountView {
+                account: account.clone(),
+                balance: state.balance,
+                held: held_by_account.get(account).copied().unwrap_or_default(),
+                node,
+            });
+        }
+        views
     }
 }
 
+/// Returns a posting as `account` sees it. `balance` is the balance after the posting.
 fn statement_line(account: &Account, posting: &Posting, balance: i64) -> StatementLine {
     let is_payer = posting.debit == *account;
     let amount = posting.amount.signed();
+
     StatementLine {
         posting: posting.number,
         at: posting.at,

@@ -1,4 +1,8 @@
 //! Holds for tasks, which end with the task and cannot be captured directly.
+//!
+//! The maximum price of a paid task is put on hold when the task is submitted. The entry that ends
+//! the task pays the actual price, and returns the rest. `cluster_state/task_payments.rs` calls
+//! these methods, so that tasks and ledger always change together.
 
 use std::collections::BTreeMap;
 
@@ -14,8 +18,8 @@ impl Ledger {
     ///
     /// # Errors
     ///
-    /// [`LedgerError::StaleInstance`], [`LedgerError::WrongNode`], [`LedgerError::Insufficient`] for
-    /// the sum of a party's claims, and [`LedgerError::Full`].
+    /// [`LedgerError::StaleInstance`], [`LedgerError::WrongNode`], [`LedgerError::Insufficient`]
+    /// for the sum of a party's claims, and [`LedgerError::Full`].
     pub(crate) fn check_holds(
         &self,
         origin: &ProposalOrigin,
@@ -23,13 +27,16 @@ impl Ledger {
     ) -> Result<(), LedgerError> {
         let mut sums: BTreeMap<Account, Credits> = BTreeMap::new();
         for (party, amount) in claims {
-            let sum = sums.entry(self.account_of(origin.by, party)?).or_default();
+            let account = self.account_of(origin.by, party)?;
+            let sum = sums.entry(account).or_default();
             // Saturating is safe, because no balance exceeds `Credits::MAX`.
             *sum = sum.checked_add(*amount).unwrap_or(Credits::MAX);
         }
+
         for (account, sum) in &sums {
             self.check_balance(account, *sum)?;
         }
+
         if self.holds.len().saturating_add(claims.len()) > Self::MAX_HOLDS {
             return Err(LedgerError::Full { capacity: Self::MAX_HOLDS });
         }
@@ -45,6 +52,7 @@ impl Ledger {
         amount: Credits,
     ) {
         self.record_instance(origin.by, party);
+
         let from = party.account(origin.by);
         let hold =
             self.create_hold(origin, CreditHold { from, amount, end: CreditHoldEnd::Task(task) });

@@ -1,4 +1,8 @@
 //! Sale of a reservation, and the metering of the time that was served.
+//!
+//! A user who wins time at auction pays only for the part that is *served*, in which the computer
+//! or model is available ($6). One member, the steward of the reservation, reports the availability
+//! at intervals, and a `Booking` adds up the time between good reports.
 
 use std::time::Duration;
 
@@ -7,7 +11,8 @@ use serde::{Deserialize, Serialize};
 
 use super::ReservationTerms;
 
-/// Number of reports in a span. An outage is thus measured to a hundredth of the price at each end.
+/// Number of reports in a span. The start and the end of an outage are thus each measured to within
+/// a hundredth of the price.
 const REPORTS_PER_SPAN: u64 = 100;
 /// Minimum interval between two reports, in milliseconds.
 const MIN_REPORT_INTERVAL_MS: u64 = 1_000;
@@ -25,6 +30,7 @@ pub(super) struct Booking {
     pub(super) hold: u64,
     /// End of the part of the span that is accounted for.
     metered_until: Wall,
+    /// Time before `metered_until` that the holder has to pay for.
     served_ms: u64,
     /// `true` if the target was available at the latest report.
     was_available: bool,
@@ -51,8 +57,10 @@ impl Booking {
         if at <= self.metered_until {
             return;
         }
+
         let is_late = at.since(self.next_report(terms)) > MAX_REPORT_DELAY;
-        self.advance(at.min(terms.end), self.was_available && is_available && !is_late);
+        let is_served = self.was_available && is_available && !is_late;
+        self.advance(at.min(terms.end), is_served);
         self.was_available = is_available;
     }
 
@@ -60,18 +68,23 @@ impl Booking {
     /// target is unavailable. With a full refund a high bid would oust a rival at no cost, and
     /// without any, nobody would give time back.
     pub(super) fn give_up(&mut self, terms: &ReservationTerms) {
-        self.advance(Wall(self.metered_until.0.midpoint(terms.end.0)), self.was_available);
+        let halfway = Wall(self.metered_until.0.midpoint(terms.end.0));
+        self.advance(halfway, self.was_available);
     }
 
     /// Returns the share of the price for the time that was served, to the nearest credit.
     pub(super) fn earned(&self, terms: &ReservationTerms) -> Credits {
         let product = u128::from(self.price.get()).saturating_mul(u128::from(self.served_ms));
         let length_ms = terms.length().as_millis();
+        // Adding half of the divisor rounds to the nearest credit, instead of down.
         let share =
             product.saturating_add(length_ms / 2).checked_div(length_ms).unwrap_or_default();
-        u64::try_from(share).ok().and_then(|share| Credits::new(share).ok()).unwrap_or(self.price)
+
+        let Ok(share) = u64::try_from(share) else { return self.price };
+        Credits::new(share).unwrap_or(self.price)
     }
 
+    /// Accounts for the time up to `until`, as served or as an outage.
     fn advance(&mut self, until: Wall, is_served: bool) {
         if is_served {
             let elapsed_ms = until.since(self.metered_until).saturating_millis();

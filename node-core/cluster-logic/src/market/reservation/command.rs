@@ -1,4 +1,8 @@
 //! Commands about reservations.
+//!
+//! A user reserves a *target*, which is a computer or a model, for a span of time. A request for
+//! time that another user holds opens a *contest*, an auction for that time. The *steward* of a
+//! reservation is the member that is selected to report on it.
 
 use std::time::Duration;
 
@@ -61,6 +65,7 @@ impl ReservationRequest {
         if end <= now || start.since(now) > Auctions::MAX_DURATION {
             return Err(ReservationError::Start);
         }
+
         Ok(ReservationTerms { target: self.target.clone(), start: start.max(now), end })
     }
 }

@@ -1,4 +1,8 @@
 //! Terms of a contest: the auction for time that one user holds and another wants.
+//!
+//! The *challenger* asks for time that the *holder* has reserved for free. The disputed time is the
+//! *lot* of an English auction, which lasts long enough for the holder to notice and to answer. A
+//! holder who wins is protected from the same challenger by a *truce* around the lot.
 
 use std::time::Duration;
 
@@ -16,8 +20,8 @@ const MAX_URGENT_BIDDING: Duration = Duration::from_mins(10);
 const MAX_BIDDING: Duration = Duration::from_hours(24);
 /// Maximum time that a bid leaves for an answer, which is the limit of an English auction.
 const MAX_EXTENSION: Duration = Duration::from_hours(1);
-/// Time into the lot at which the bidding ends in any case. Its deadline is by the Raft clock, which
-/// stands still in an outage.
+/// Time after the start of the lot at which the bidding ends in any case. This limit is needed
+/// because the auction's own deadline is by the Raft clock, which stands still in an outage.
 const MAX_OVERRUN: Duration = Duration::from_mins(30);
 /// Distance from the lot within which its challenger cannot contest the same reservation again.
 /// Otherwise an evening could be contested minute by minute, until the holder has no credits left.
@@ -29,6 +33,7 @@ const MS_PER_CREDIT: u64 = 3_600_000;
 /// Contest for a part of a reservation that was free.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Contest {
+    /// Time that the winner gets.
     pub(super) lot: ReservationTerms,
     pub(super) holder: NodeId,
     pub(super) challenger: NodeId,
@@ -52,8 +57,13 @@ impl Contest {
         now: Wall,
     ) -> Option<Self> {
         let overlap = held.within(wanted.start, wanted.end)?;
-        let urgent = held.end.since(now).checked_div(10)?.clamp(MIN_BIDDING, MAX_URGENT_BIDDING);
-        let bidding = overlap.start.since(now).checked_div(2)?.clamp(urgent, MAX_BIDDING);
+
+        let holder_time_left = held.end.since(now);
+        let wait = overlap.start.since(now);
+        let urgent = holder_time_left.checked_div(10)?.clamp(MIN_BIDDING, MAX_URGENT_BIDDING);
+        let bidding = wait.checked_div(2)?.clamp(urgent, MAX_BIDDING);
+
+        // The holder keeps the time during the bidding, so only the time after it is for sale.
         let lot = overlap.within(after(now, bidding), overlap.end)?;
 
         let truce_start = Wall(lot.start.0.saturating_sub(TRUCE.saturating_millis()));
@@ -86,6 +96,7 @@ impl Contest {
             ("reserve".to_owned(), self.min_bid().get()),
             ("extension".to_owned(), extension.saturating_millis()),
         ];
+
         AuctionTerms {
             kind: "english".to_owned(),
             lot: description.to_owned(),

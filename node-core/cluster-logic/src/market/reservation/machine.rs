@@ -1,4 +1,9 @@
 //! State machine of reservations.
+//!
+//! A reservation gives one user, its *holder*, a computer or a model for a span of time. Time that
+//! was reserved for free can be *contested* by another user, which opens an auction for it. This
+//! file follows those auctions, hands the time to the winner, and settles the price when a
+//! reservation ends. New requests are handled in `request.rs`.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -33,13 +38,14 @@ pub struct Reservations {
     pub(super) defended: Vec<Contest>,
 }
 
+/// Span of a computer or a model that one user holds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Reservation {
     pub(super) terms: ReservationTerms,
     pub(super) holder: NodeId,
     /// Highest bid that is placed for the holder in a contest.
     pub(super) limit: Credits,
-    /// `None` for time that was free.
+    /// Price and metering of time that was won at auction; `None` for time that was free.
     pub(super) booking: Option<Booking>,
 }
 
@@ -57,7 +63,9 @@ impl Transaction<'_> {
         let Self { auctions, ledger, events, origin } = self;
         let origin = ProposalOrigin { by: node, ..**origin };
         let bid = AuctionOffer::Bid(amount);
-        let _outcome = auctions.submit_offer(ledger, &origin, auction, &Party::Owner, &bid, events);
+
+        // A rejected bid changes nothing, and must not fail the entry that triggered it.
+        let _ = auctions.submit_offer(ledger, &origin, auction, &Party::Owner, &bid, events);
     }
 }
 
@@ -76,13 +84,17 @@ impl Reservations {
     /// Returns the reservations that are in force at `now`.
     #[must_use]
     pub fn active(&self, now: Wall) -> Vec<ActiveReservation> {
-        let is_in_force = |it: &&Reservation| (it.terms.start..it.terms.end).contains(&now);
-        let active = |Reservation { terms, holder, .. }: &Reservation| ActiveReservation {
-            target: terms.target.clone(),
-            holder: *holder,
-            end: terms.end,
-        };
-        self.current.values().filter(is_in_force).map(active).collect()
+        let mut active = Vec::new();
+        for Reservation { terms, holder, .. } in self.current.values() {
+            if (terms.start..terms.end).contains(&now) {
+                active.push(ActiveReservation {
+                    target: terms.target.clone(),
+                    holder: *holder,
+                    end: terms.end,
+                });
+            }
+        }
+        active
     }
 
     /// Returns the auction and the present holder of each open contest.
@@ -93,13 +105,24 @@ impl Reservations {
     /// Returns the time of the next report for each reservation.
     #[must_use]
     pub fn schedule(&self) -> Vec<(Wall, ReservationView)> {
-        let next_report = |(number, Reservation { terms, booking, .. }): (&u64, &Reservation)| {
-            let metering = booking.as_ref().map(|booking| booking.next_report(terms));
-            let closes = self.contests_in(terms).map(|(_, contest)| contest.latest_close());
-            let at = closes.chain(metering).min().unwrap_or(terms.end);
-            Some((at, self.view(*number, at)?))
-        };
-        self.current.iter().filter_map(next_report).collect()
+        let mut schedule = Vec::new();
+        for (number, reservation) in &self.current {
+            let at = self.next_report(reservation);
+            if let Some(view) = self.view(*number, at) {
+                schedule.push((at, view));
+            }
+        }
+        schedule
+    }
+
+    /// Returns the earliest time at which a report is needed: to close an overdue contest, to meter
+    /// paid time, or else to end the reservation.
+    fn next_report(&self, reservation: &Reservation) -> Wall {
+        let Reservation { terms, booking, .. } = reservation;
+        let contest_deadlines = self.contests_in(terms).map(|(_, contest)| contest.latest_close());
+        let next_metering = booking.as_ref().map(|booking| booking.next_report(terms));
+
+        contest_deadlines.chain(next_metering).min().unwrap_or(terms.end)
     }
 
     /// Returns all reservations for display at `now`, by their start.
@@ -122,6 +145,7 @@ impl Reservations {
         } else {
             ReservationPhase::Ended
         };
+
         Some(ReservationView {
             reservation,
             terms: terms.clone(),
@@ -154,6 +178,7 @@ impl Reservations {
                 self.end_early(transaction, reservation, ReservationPhase::Cancelled)?;
             }
         }
+
         Ok(EconomicsResponse::Recorded)
     }
 
@@ -165,18 +190,20 @@ impl Reservations {
         auction: u64,
     ) {
         let Some(contest) = self.contests.get(&auction) else { return };
-        let held = self.current.iter().find(|(_, it)| it.terms.overlaps(&contest.lot));
-        let Some((&number, held)) = held else { return };
+        let contested = self.current.iter().find(|(_, held)| held.terms.overlaps(&contest.lot));
+        let Some((&number, held)) = contested else { return };
+
         if transaction.auctions.has_closed(auction) {
             self.award(transaction, auction, number);
             return;
         }
 
-        let clock = transaction.origin.clock;
-        let rules = transaction.auctions.get(auction).map(|it| it.rules.mechanism());
-        let min_bid = rules.and_then(|rules| rules.current_price(clock));
-        if let Some(amount) = min_bid.filter(|amount| *amount <= held.limit) {
-            transaction.bid(auction, held.holder, amount);
+        // The answer is part of the rival's entry, so the holder's computer need not be on.
+        if let Some(open) = transaction.auctions.get(auction)
+            && let Some(min_bid) = open.rules.mechanism().current_price(transaction.origin.clock)
+            && min_bid <= held.limit
+        {
+            transaction.bid(auction, held.holder, min_bid);
         }
     }
 
@@ -185,50 +212,60 @@ impl Reservations {
         &self,
         terms: &ReservationTerms,
     ) -> impl Iterator<Item = (u64, &Contest)> {
-        let contests = self.contests.iter().map(|(auction, contest)| (*auction, contest));
-        contests.filter(|(_, contest)| contest.lot.overlaps(terms))
+        self.contests
+            .iter()
+            .map(|(auction, contest)| (*auction, contest))
+            .filter(|(_, contest)| contest.lot.overlaps(terms))
     }
 
-    /// Reserves time that nobody holds. It extends a free reservation of the holder that it follows.
+    /// Reserves time that nobody holds. If the time directly follows a free reservation of the same
+    /// holder, that reservation is extended instead.
     pub(super) fn book_free(&mut self, holder: NodeId, terms: ReservationTerms) {
-        let precedes = |it: &&mut Reservation| {
-            let is_adjacent = it.terms.end == terms.start;
-            let is_free_and_own = it.holder == holder && it.booking.is_none();
-            is_adjacent && is_free_and_own && it.terms.target.is_same(&terms.target)
-        };
-        match self.current.values_mut().find(precedes) {
-            Some(earlier) => earlier.terms.end = terms.end,
-            None => {
-                self.add(Reservation { terms, holder, limit: Credits::default(), booking: None });
+        for earlier in self.current.values_mut() {
+            let is_adjacent = earlier.terms.end == terms.start;
+            let is_free_and_own = earlier.holder == holder && earlier.booking.is_none();
+            if is_adjacent && is_free_and_own && earlier.terms.target.is_same(&terms.target) {
+                earlier.terms.end = terms.end;
+                return;
             }
         }
+
+        self.add(Reservation { terms, holder, limit: Credits::default(), booking: None });
     }
 
-    /// Cuts the lot of a closed auction out of the reservation `number`, and books it for the winner.
+    /// Cuts the lot of a closed auction out of the reservation `number`, and books the lot for the
+    /// winner.
     fn award(&mut self, transaction: &Transaction<'_>, auction: u64, number: u64) {
         let Some(contest) = self.contests.remove(&auction) else { return };
+
         // The price is the only hold that outlasts an auction.
         let end = CreditHoldEnd::Auction(auction);
         let price_hold = transaction.ledger.holds().find(|(_, hold)| hold.end == end);
         let Some((hold, price)) = price_hold else { return };
-        let Account::Owner(holder) = price.from else { return };
-        let Some(held) = self.current.remove(&number) else { return };
+        let Account::Owner(winner) = price.from else { return };
 
-        let parts = held.terms.without(&contest.lot).into_iter();
-        let mut parts = parts.map(|terms| Reservation { terms, ..held.clone() });
-        self.current.extend(parts.next().map(|first| (number, first)));
-        if let Some(second) = parts.next() {
-            self.add(second);
+        // The previous holder keeps the time before and after the lot. The first of these parts
+        // keeps the number of the reservation.
+        let Some(held) = self.current.remove(&number) else { return };
+        let mut parts = held.terms.without(&contest.lot).into_iter();
+        if let Some(terms) = parts.next() {
+            self.current.insert(number, Reservation { terms, ..held.clone() });
+        }
+        if let Some(terms) = parts.next() {
+            self.add(Reservation { terms, ..held });
         }
 
         let terms = contest.lot.clone();
         let booking = Some(Booking::new(&terms, price.amount, hold, transaction.origin.at));
-        self.add(Reservation { terms, holder, limit: Credits::default(), booking });
-        if holder == contest.holder {
+        self.add(Reservation { terms, holder: winner, limit: Credits::default(), booking });
+
+        if winner == contest.holder {
             self.defended.push(contest);
         }
     }
 
+    /// Applies a report on the availability of the target: meters the time since the last report,
+    /// closes overdue contests, and ends the reservation if its span is over.
     fn report(
         &mut self,
         transaction: &mut Transaction<'_>,
@@ -242,8 +279,11 @@ impl Reservations {
         }
 
         let terms = terms.clone();
-        let overdue = self.contests_in(&terms).filter(|(_, it)| it.latest_close() <= now);
-        let overdue: Vec<u64> = overdue.map(|(auction, _)| auction).collect();
+        let overdue: Vec<u64> = self
+            .contests_in(&terms)
+            .filter(|(_, contest)| contest.latest_close() <= now)
+            .map(|(auction, _)| auction)
+            .collect();
         for auction in overdue {
             let Transaction { auctions, ledger, origin, events } = transaction;
             auctions.end_phase(ledger, origin, auction, events);
@@ -256,8 +296,8 @@ impl Reservations {
         Ok(())
     }
 
-    /// Ends a reservation before its time. Its contests are called off, and each lot goes for free to
-    /// the rival who leads, or else to the challenger.
+    /// Ends a reservation before its time. Its contests are called off, and each lot goes for free
+    /// to the rival who leads, or else to the challenger.
     fn end_early(
         &mut self,
         transaction: &mut Transaction<'_>,
@@ -272,10 +312,14 @@ impl Reservations {
 
         let Transaction { auctions, ledger, origin, events } = transaction;
         for (auction, contest) in contests {
-            let leader = auctions.get(auction).and_then(Auction::leading_user);
-            let rival = leader.filter(|node| *node != contest.holder).unwrap_or(contest.challenger);
+            let rival = match auctions.get(auction).and_then(Auction::leading_user) {
+                Some(leader) if leader != contest.holder => leader,
+                _ => contest.challenger,
+            };
+
             let reason = "the holder gave up the time".to_owned();
-            let _outcome = auctions.cancel(ledger, origin, auction, reason, events);
+            // This fails only for an auction that is not open, which leaves nothing to cancel.
+            let _ = auctions.cancel(ledger, origin, auction, reason, events);
             self.book_free(rival, contest.lot);
         }
         Ok(())
@@ -287,17 +331,20 @@ impl Reservations {
         let Some(view) = self.view(number, origin.at) else { return };
         let Some(Reservation { terms, booking, .. }) = self.current.remove(&number) else { return };
 
-        let refund = booking.map(|mut booking| {
+        let mut refund = None;
+        if let Some(mut booking) = booking {
             if phase == ReservationPhase::Released {
                 booking.give_up(&terms);
             }
+
             let earned = booking.earned(&terms);
             let reason = PostingReason::Captured;
             let paid = ledger.capture(origin, booking.hold, reason, Account::Fees, earned);
-            booking.price.saturating_sub(paid)
-        });
+            refund = Some(booking.price.saturating_sub(paid));
+        }
 
         self.defended.retain(|contest| contest.truce.end > origin.at);
+
         self.ended.push_back(ReservationView { phase, refund, ..view });
         if self.ended.len() > Self::MAX_ENDED {
             self.ended.pop_front();
@@ -309,6 +356,7 @@ impl Reservations {
             !self.current.values().any(|other| other.terms.overlaps(&reservation.terms)),
             "$7: two reservations overlap"
         );
+
         self.last = self.last.saturating_add(1);
         self.current.insert(self.last, reservation);
     }

@@ -1,13 +1,16 @@
 //! Handling of a request for time: which parts are free, and which go to an auction.
+//!
+//! The requested span may overlap several reservations. Time that nobody holds is booked at once,
+//! and time that another user got for free is *contested* in an auction. The whole request is
+//! planned and checked before anything changes, because an error must leave the state as it was.
 
 use std::time::Duration;
 
 use covey_types::{account::Account, credits::Credits, ids::NodeId, time::Wall};
 
 use super::{
-    ReservationError, ReservationRequest, ReservationTerms, Reservations,
-    contest::Contest,
-    machine::{Reservation, Transaction},
+    ReservationError, ReservationRequest, ReservationTerms, Reservations, contest::Contest,
+    machine::Transaction,
 };
 use crate::market::{
     Auctions, EconomicsError, EconomicsResponse, EconomicsResult, Party, auction::AuctionError,
@@ -37,6 +40,7 @@ impl Reservations {
     ) -> EconomicsResult {
         let user = transaction.origin.by;
         let now = transaction.origin.at;
+
         let wanted = request.terms(now)?;
         let plan = self.plan(user, &wanted, now)?;
         self.check_length(user, &wanted, &plan, now)?;
@@ -44,7 +48,8 @@ impl Reservations {
         let min_bids = self.min_bids(transaction, &plan, request);
         check_bids(transaction, &min_bids, request.bid)?;
 
-        // The auctions differ only in valid numbers, so only the first can be rejected.
+        // The auctions differ only in numbers that are known to be valid. If any is rejected, it is
+        // therefore the first, and nothing has changed yet.
         let mut auctions = plan.auctions;
         for contest in plan.contests {
             let Transaction { ledger, origin, events, .. } = transaction;
@@ -52,6 +57,7 @@ impl Reservations {
             let lot = Some(contest.lot.clone());
             let number =
                 transaction.auctions.create(ledger, origin, &Party::Owner, terms, lot, events)?;
+
             transaction.bid(number, user, request.bid.unwrap_or_else(|| contest.min_bid()));
             self.contests.insert(number, contest);
             auctions.push(number);
@@ -60,6 +66,8 @@ impl Reservations {
         for terms in plan.free {
             self.book_free(user, terms);
         }
+
+        // The bid is also the limit up to which the user's own time in the span is defended.
         let mut reservations = Vec::new();
         for (number, own) in &mut self.current {
             if own.holder == user && own.terms.overlaps(&wanted) {
@@ -68,16 +76,25 @@ impl Reservations {
             }
         }
 
+        // A holder does not bid the full amount: `follow_auction` bids only what it takes to lead.
         for number in &auctions {
-            let is_holder = self.contests.get(number).is_some_and(|it| it.holder == user);
-            if let Some(amount) = request.bid.filter(|_| !is_holder) {
+            if let Some(amount) = request.bid
+                && !self.is_defending(user, *number)
+            {
                 transaction.bid(*number, user, amount);
             }
             self.follow_auction(transaction, *number);
         }
+
         Ok(EconomicsResponse::Reserved { reservations, auctions })
     }
 
+    /// Whether `user` holds the time that is contested in `auction`.
+    fn is_defending(&self, user: NodeId, auction: u64) -> bool {
+        self.contests.get(&auction).is_some_and(|contest| contest.holder == user)
+    }
+
+    /// Divides the `wanted` span into free time, new contests, and auctions that are already open.
     fn plan(
         &self,
         user: NodeId,
@@ -87,19 +104,27 @@ impl Reservations {
         let mut plan = Plan { free: vec![wanted.clone()], ..Plan::default() };
         let mut too_soon = None;
         let mut holds_a_part = false;
+
         for (&reservation, held) in &self.current {
             if !held.terms.overlaps(wanted) {
                 continue;
             }
+
             plan.free = plan.free.iter().flat_map(|part| part.without(&held.terms)).collect();
             holds_a_part |= held.holder == user;
 
-            let open = self.contests_in(&held.terms).filter(|(_, it)| it.lot.overlaps(wanted));
-            let open: Vec<u64> = open.map(|(number, _)| number).collect();
+            // The user joins the auctions that are open for this time, instead of opening another.
+            let open: Vec<u64> = self
+                .contests_in(&held.terms)
+                .filter(|(_, contest)| contest.lot.overlaps(wanted))
+                .map(|(number, _)| number)
+                .collect();
             if held.holder == user || !open.is_empty() {
                 plan.auctions.extend(open);
                 continue;
             }
+
+            // Time that was won at auction is final.
             if held.booking.is_some() {
                 return Err(ReservationError::Won { reservation });
             }
@@ -108,7 +133,8 @@ impl Reservations {
                 too_soon = Some(ReservationError::TooSoon { reservation });
                 continue;
             };
-            if self.contests.values().chain(&self.defended).any(|it| contest.repeats(it)) {
+            let mut earlier_contests = self.contests.values().chain(&self.defended);
+            if earlier_contests.any(|earlier| contest.repeats(earlier)) {
                 return Err(ReservationError::Repeated { reservation });
             }
             plan.contests.push(contest);
@@ -118,7 +144,13 @@ impl Reservations {
             plan.free.retain(|part| part.length() >= MIN_REMAINDER);
             return Ok(plan);
         }
-        too_soon.filter(|_| plan.free.is_empty() && !holds_a_part).map_or(Ok(plan), Err)
+
+        // A part that is too near for a contest is an error only if the user gets nothing else.
+        let gets_nothing = plan.free.is_empty() && !holds_a_part;
+        if gets_nothing && let Some(error) = too_soon {
+            return Err(error);
+        }
+        Ok(plan)
     }
 
     /// Returns the minimum of each bid that the request places.
@@ -136,9 +168,12 @@ impl Reservations {
         let user = transaction.origin.by;
         for number in &plan.auctions {
             let Some(auction) = transaction.auctions.get(*number) else { continue };
-            let is_holder = self.contests.get(number).is_some_and(|it| it.holder == user);
-            if !is_holder && auction.leading_user() != Some(user) {
-                min_bids.extend(auction.rules.mechanism().current_price(transaction.origin.clock));
+            if self.is_defending(user, *number) || auction.leading_user() == Some(user) {
+                continue;
+            }
+
+            if let Some(price) = auction.rules.mechanism().current_price(transaction.origin.clock) {
+                min_bids.push(price);
             }
         }
         min_bids
@@ -152,15 +187,25 @@ impl Reservations {
         plan: &Plan,
         now: Wall,
     ) -> Result<(), ReservationError> {
-        let is_own =
-            |it: &&Reservation| it.holder == user && it.terms.target.is_same(&wanted.target);
-        let held = self.current.values().filter(is_own).map(|it| &it.terms);
-        let spans = held.chain(&plan.free).chain(plan.contests.iter().map(|it| &it.lot));
-        let total: Duration = spans.map(|terms| terms.end.since(terms.start.max(now))).sum();
+        let already_held = self
+            .current
+            .values()
+            .filter(|held| held.holder == user && held.terms.target.is_same(&wanted.target))
+            .map(|held| &held.terms);
+        let contested = plan.contests.iter().map(|contest| &contest.lot);
 
-        if total > ReservationRequest::MAX_LENGTH { Err(ReservationError::Length) } else { Ok(()) }
+        let total: Duration = already_held
+            .chain(&plan.free)
+            .chain(contested)
+            .map(|terms| terms.end.since(terms.start.max(now)))
+            .sum();
+        if total > ReservationRequest::MAX_LENGTH {
+            return Err(ReservationError::Length);
+        }
+        Ok(())
     }
 
+    /// Checks that there is room for the plan, however its contests end.
     fn check_capacity(&self, auctions: &Auctions, plan: &Plan) -> Result<(), ReservationError> {
         // The end of a contest may cut one reservation into three.
         let pieces = self.contests.len().saturating_add(plan.contests.len()).saturating_mul(2);
@@ -168,6 +213,7 @@ impl Reservations {
         if counts.iter().sum::<usize>() > Self::CAPACITY {
             return Err(ReservationError::Full { capacity: Self::CAPACITY });
         }
+
         if auctions.open().count().saturating_add(plan.contests.len()) > Auctions::CAPACITY {
             return Err(ReservationError::Full { capacity: Auctions::CAPACITY });
         }

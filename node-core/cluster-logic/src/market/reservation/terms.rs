@@ -1,4 +1,8 @@
 //! Target and span of a reservation, and the rule that keeps out requests to models.
+//!
+//! A span is a half-open interval of wall-clock time, so one reservation may start at the very
+//! moment at which another ends. The gateway asks [`blocking`] whether a reservation keeps a caller
+//! from a model server.
 
 use std::time::Duration;
 
@@ -40,7 +44,8 @@ impl ReservationTarget {
     /// `:latest`.
     #[must_use]
     pub fn is_model(&self, name: &str) -> bool {
-        matches!(self, Self::Model(model) if without_default_tag(model) == without_default_tag(name))
+        let Self::Model(model) = self else { return false };
+        without_default_tag(model) == without_default_tag(name)
     }
 
     /// Returns `true` if both name the same computer or model.
@@ -69,13 +74,19 @@ impl ReservationTerms {
     pub(super) fn within(&self, start: Wall, end: Wall) -> Option<Self> {
         let start = start.max(self.start);
         let end = end.min(self.end);
-        (start < end).then(|| Self { target: self.target.clone(), start, end })
+        if start >= end {
+            return None;
+        }
+
+        Some(Self { target: self.target.clone(), start, end })
     }
 
-    /// Returns the parts of the span before and after that of `other`.
+    /// Returns the parts of this span that lie before and after the span of `other`.
     pub(super) fn without(&self, other: &Self) -> Vec<Self> {
-        let before = self.within(self.start, other.start);
-        before.into_iter().chain(self.within(other.end, self.end)).collect()
+        let mut parts = Vec::new();
+        parts.extend(self.within(self.start, other.start));
+        parts.extend(self.within(other.end, self.end));
+        parts
     }
 }
 
@@ -86,7 +97,8 @@ pub(super) fn after(time: Wall, span: Duration) -> Wall {
 
 /// Returns the reservation that keeps `account` from `model` on the computer `node`.
 ///
-/// The reservation of a computer covers all models there, and precedes that of a model.
+/// The reservation of a computer covers all models there, and takes precedence over the reservation
+/// of a model.
 #[must_use]
 pub fn blocking<'a>(
     active: &'a [ActiveReservation],
@@ -95,10 +107,13 @@ pub fn blocking<'a>(
     model: &str,
 ) -> Option<&'a ActiveReservation> {
     let computer = ReservationTarget::Computer(node);
-    let of_computer = active.iter().find(|reservation| reservation.target == computer);
-    of_computer
-        .or_else(|| active.iter().find(|reservation| reservation.target.is_model(model)))
-        .filter(|reservation| *account != Account::Owner(reservation.holder))
+    let reservation = active
+        .iter()
+        .find(|reservation| reservation.target == computer)
+        .or_else(|| active.iter().find(|reservation| reservation.target.is_model(model)))?;
+
+    let is_holder = *account == Account::Owner(reservation.holder);
+    if is_holder { None } else { Some(reservation) }
 }
 
 fn without_default_tag(model: &str) -> &str {

@@ -1,11 +1,15 @@
 //! Resource allocation: max–min fair shares in whole units, by progressive filling (Bertsekas and
 //! Gallager, *Data Networks*, 1992, section 6.5.2).
+//!
+//! In a single round, each agent states how much it wants of each resource. Each resource is then
+//! divided on its own: modest demands are met in full, and the other agents share the rest in
+//! proportion to their weights (K6).
 
 use std::collections::BTreeMap;
 
 use covey_types::ids::Name;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Map, Value, json};
 
 use super::{
     ParticipantTable, Protocol, Question, RunResult, RunStep, RunTally, TallyRow, parse_answer,
@@ -17,8 +21,10 @@ use crate::sessions::{
 /// Run of a resource allocation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::sessions) struct Allocation {
+    /// Name and capacity of each resource.
     resources: Vec<(String, u64)>,
     agents: Vec<Name>,
+    /// Weight of each participant, in the order of `agents`.
     weights: Vec<u64>,
     /// Demand of each participant for each resource; `None` without a response.
     demands: Vec<Option<Vec<u64>>>,
@@ -59,33 +65,38 @@ impl Protocol for Allocation {
 
     fn begin(options: &SessionOptions, table: &ParticipantTable<'_>) -> Result<Self, SessionError> {
         let resources = options.amounts("resources");
-        let option_error =
-            |option: &str, problem| SessionError::Option { option: option.to_owned(), problem };
         if resources.is_empty() {
-            return Err(option_error("resources", InvalidOption::Missing));
+            return Err(SessionError::invalid_option("resources", InvalidOption::Missing));
         }
+
         let weights_by_name: BTreeMap<_, _> = options.amounts("weights").into_iter().collect();
-        let is_participant =
-            |name: &&String| table.agents.iter().any(|agent| agent.as_str() == **name);
-        if weights_by_name.keys().any(|name| !is_participant(&name)) {
-            return Err(option_error("weights", InvalidOption::Unknown));
+        for name in weights_by_name.keys() {
+            let is_participant = table.agents.iter().any(|agent| agent.as_str() == name.as_str());
+            if !is_participant {
+                return Err(SessionError::invalid_option("weights", InvalidOption::Unknown));
+            }
         }
-        let weight = |agent: &Name| weights_by_name.get(agent.as_str()).copied().unwrap_or(1);
+        let weights = table
+            .agents
+            .iter()
+            .map(|agent| weights_by_name.get(agent.as_str()).copied().unwrap_or(1))
+            .collect();
+
         Ok(Self {
             resources,
             agents: table.agents.to_vec(),
-            weights: table.agents.iter().map(weight).collect(),
+            weights,
             demands: vec![None; table.agents.len()],
             shares: Vec::new(),
         })
     }
 
     fn question(&self) -> Question {
-        let resources: serde_json::Map<_, _> = self
-            .resources
-            .iter()
-            .map(|(name, capacity)| (name.clone(), (*capacity).into()))
-            .collect();
+        let mut resources = Map::new();
+        for (name, capacity) in &self.resources {
+            resources.insert(name.clone(), Value::from(*capacity));
+        }
+
         Question {
             phase: "demands",
             method: "session.demand",
@@ -96,14 +107,17 @@ impl Protocol for Allocation {
 
     fn accept_answer(&mut self, index: usize, answer: &str) -> Result<(), InvalidOption> {
         let AllocationAnswer { mut demands } = parse_answer(answer)?;
-        let take_demand = |(name, _): &(String, u64)| demands.remove(name).unwrap_or(0);
-        let amounts = self.resources.iter().map(take_demand).collect();
+        let mut amounts = Vec::new();
+        for (name, _) in &self.resources {
+            amounts.push(demands.remove(name).unwrap_or(0));
+        }
+
         // The remaining demands name resources that do not exist.
-        if let Some(choices) = (!demands.is_empty())
-            .then(|| self.resources.iter().map(|(name, _)| name.clone()).collect())
-        {
+        if !demands.is_empty() {
+            let choices = self.resources.iter().map(|(name, _)| name.clone()).collect();
             return Err(InvalidOption::InvalidChoice { choices });
         }
+
         if let Some(slot) = self.demands.get_mut(index) {
             *slot = Some(amounts);
         }
@@ -114,70 +128,72 @@ impl Protocol for Allocation {
         if !awaited.is_empty() {
             return RunStep::Wait;
         }
-        let by_resource: Vec<Vec<u64>> = self
-            .resources
-            .iter()
-            .enumerate()
-            .map(|(resource, (_, capacity))| {
-                divide_fairly(*capacity, &self.demands_for(resource), &self.weights)
-            })
-            .collect();
-        let shares_of = |index| by_resource.iter().map(|shares| value_at(shares, index)).collect();
-        self.shares = (0..self.agents.len()).map(shares_of).collect();
+
+        self.shares = vec![Vec::new(); self.agents.len()];
+        for (resource, (_, capacity)) in self.resources.iter().enumerate() {
+            let division = divide_fairly(*capacity, &self.demands_for(resource), &self.weights);
+            for (index, shares) in self.shares.iter_mut().enumerate() {
+                shares.push(value_at(&division, index));
+            }
+        }
+
         RunStep::End(self.finish())
     }
 
     fn tally(&self) -> RunTally {
-        let row = |(resource, (name, capacity)): (usize, &(String, u64))| {
-            let granted_shares = self.shares.iter().map(|shares| value_at(shares, resource));
-            TallyRow { label: name.clone(), amount: granted_shares.sum(), max: *capacity }
-        };
-        RunTally {
-            unit: "units given".to_owned(),
-            rows: self.resources.iter().enumerate().map(row).collect(),
-            threshold: None,
+        let mut rows = Vec::new();
+        for (resource, (name, capacity)) in self.resources.iter().enumerate() {
+            let granted = self.shares.iter().map(|shares| value_at(shares, resource)).sum();
+            rows.push(TallyRow { label: name.clone(), amount: granted, max: *capacity });
         }
+
+        RunTally { unit: "units given".to_owned(), rows, threshold: None }
     }
 
     fn participant_note(&self, index: usize) -> String {
         let Some(Some(demands)) = self.demands.get(index) else { return String::new() };
-        let shares = self.shares.get(index);
-        let describe = |(resource, (name, _)): (usize, &(String, u64))| {
+
+        let mut notes = Vec::new();
+        for (resource, (name, _)) in self.resources.iter().enumerate() {
             let demand = value_at(demands, resource);
-            match shares {
+            notes.push(match self.shares.get(index) {
                 Some(shares) => format!("{name} {} of {demand}", value_at(shares, resource)),
                 None => format!("wants {demand} {name}"),
-            }
-        };
-        self.resources.iter().enumerate().map(describe).collect::<Vec<_>>().join(", ")
+            });
+        }
+        notes.join(", ")
     }
 
-    fn matches_result(&self, _place: usize) -> Option<bool> {
+    fn matches_result(&self, _index: usize) -> Option<bool> {
         None
     }
 }
 
 impl Allocation {
+    /// Returns the demand of each participant for one resource; zero without a response.
     fn demands_for(&self, resource: usize) -> Vec<u64> {
-        let demand_of = |demands: &Option<Vec<u64>>| {
-            demands.as_ref().map_or(0, |demands| value_at(demands, resource))
-        };
-        self.demands.iter().map(demand_of).collect()
+        self.demands
+            .iter()
+            .map(|response| match response {
+                Some(demands) => value_at(demands, resource),
+                None => 0,
+            })
+            .collect()
     }
 
     fn finish(&self) -> RunResult {
-        let by_resource_name = |shares: &[u64]| -> serde_json::Map<_, _> {
-            let resources = self.resources.iter().zip(shares);
-            resources.map(|((name, _), share)| (name.clone(), (*share).into())).collect()
-        };
-        let shares: serde_json::Map<_, _> = self
-            .agents
-            .iter()
-            .zip(&self.shares)
-            .map(|(agent, shares)| (agent.to_string(), by_resource_name(shares).into()))
-            .collect();
-        let totals = self.tally().rows;
-        let totals: Vec<_> = totals
+        let mut shares = Map::new();
+        for (agent, amounts) in self.agents.iter().zip(&self.shares) {
+            let mut by_resource = Map::new();
+            for ((name, _), amount) in self.resources.iter().zip(amounts) {
+                by_resource.insert(name.clone(), Value::from(*amount));
+            }
+            shares.insert(agent.to_string(), Value::Object(by_resource));
+        }
+
+        let totals: Vec<String> = self
+            .tally()
+            .rows
             .iter()
             .map(|row| format!("{} {} of {}", row.label, row.amount, row.max))
             .collect();
@@ -187,6 +203,7 @@ impl Allocation {
         } else {
             "no requests".to_owned()
         };
+
         RunResult { settled, summary, result: json!({ "shares": shares }) }
     }
 }
@@ -199,36 +216,42 @@ fn value_at(list: &[u64], index: usize) -> u64 {
 ///
 /// Participants that demand no more than their weighted share receive their full demand; this step
 /// repeats while such participants exist. The remaining participants receive their weighted share,
-/// rounded down. The units left over go to those with the fewest units per weight, and among equals
-/// to the lowest index.
+/// rounded down. The units left over go to the participants with the fewest units per weight, and
+/// among equals to the lowest index.
 fn divide_fairly(capacity: u64, demands: &[u64], weights: &[u64]) -> Vec<u64> {
     let mut shares = vec![0_u64; demands.len()];
     let mut remaining = capacity;
     let mut active: Vec<usize> =
         (0..demands.len()).filter(|&index| value_at(demands, index) > 0).collect();
+
     loop {
-        let total_weight: u128 =
-            active.iter().map(|&index| u128::from(value_at(weights, index))).sum();
-        // The weighted share times `total_weight`, so that the comparison needs no division.
-        let scaled_share =
-            |index: usize| u128::from(remaining) * u128::from(value_at(weights, index));
+        let total = total_weight(&active, weights);
         let (satisfied, unsatisfied): (Vec<usize>, Vec<usize>) =
             active.iter().partition(|&&index| {
-                u128::from(value_at(demands, index)) * total_weight <= scaled_share(index)
+                // This is `demand <= remaining * weight / total`, without a division.
+                let demand = u128::from(value_at(demands, index));
+                demand * total <= product(remaining, value_at(weights, index))
             });
         if satisfied.is_empty() {
-            for &index in &active {
-                let share = scaled_share(index).checked_div(total_weight).unwrap_or(0);
-                add_units(&mut shares, index, u64::try_from(share).unwrap_or(u64::MAX));
-            }
             break;
         }
-        for &index in &satisfied {
-            add_units(&mut shares, index, value_at(demands, index));
-            remaining -= value_at(demands, index);
+
+        // What these participants leave of their shares raises the shares in the next pass.
+        for index in satisfied {
+            let demand = value_at(demands, index);
+            add_units(&mut shares, index, demand);
+            remaining -= demand;
         }
         active = unsatisfied;
     }
+
+    // Each participant that is still active wants more than its share of the rest.
+    let total = total_weight(&active, weights);
+    for &index in &active {
+        let share = product(remaining, value_at(weights, index)).checked_div(total).unwrap_or(0);
+        add_units(&mut shares, index, u64::try_from(share).unwrap_or(u64::MAX));
+    }
+
     remaining -= active.iter().map(|&index| value_at(&shares, index)).sum::<u64>();
     distribute_remainder(remaining, &mut shares, &active, weights);
     shares
@@ -240,14 +263,23 @@ fn distribute_remainder(remainder: u64, shares: &mut [u64], active: &[usize], we
     let mut order = active.to_vec();
     // Units per weight in ascending order: a/v < b/w if a·w < b·v.
     order.sort_by(|&a, &b| {
-        let cross_product = |index: usize, weight_index: usize| {
-            u128::from(value_at(shares, index)) * u128::from(value_at(weights, weight_index))
-        };
-        cross_product(a, b).cmp(&cross_product(b, a)).then(a.cmp(&b))
+        let scaled_a = product(value_at(shares, a), value_at(weights, b));
+        let scaled_b = product(value_at(shares, b), value_at(weights, a));
+        scaled_a.cmp(&scaled_b).then(a.cmp(&b))
     });
+
     for index in order.into_iter().take(usize::try_from(remainder).unwrap_or(usize::MAX)) {
         add_units(shares, index, 1);
     }
+}
+
+fn total_weight(participants: &[usize], weights: &[u64]) -> u128 {
+    participants.iter().map(|&index| u128::from(value_at(weights, index))).sum()
+}
+
+/// Multiplies without the risk of an overflow.
+fn product(a: u64, b: u64) -> u128 {
+    u128::from(a) * u128::from(b)
 }
 
 fn add_units(shares: &mut [u64], index: usize, units: u64) {

@@ -1,5 +1,10 @@
 //! Contract net (Smith, "The Contract Net Protocol", 1980): a task is announced, participants bid,
 //! and the best bidder that accepts receives the award.
+//!
+//! The first round collects the bids of all agents. Each later round offers the award to one
+//! bidder, from the best bid down, until a bidder accepts or none is left.
+
+use std::cmp::Reverse;
 
 use covey_types::ids::Name;
 use serde::{Deserialize, Serialize};
@@ -21,16 +26,27 @@ pub(in crate::sessions) struct ContractNet {
     /// Worst acceptable price.
     limit: Option<u64>,
     agents: Vec<Name>,
+    /// Bid of each participant, in the order of `agents`; `None` without a response.
     answers: Vec<Option<ContractAnswer>>,
     /// Bidders in the order in which the award is offered; empty during the bidding.
     ranking: Vec<usize>,
     /// Position in `ranking` of the current offer.
     offered: usize,
+    /// Whether the bidder at `offered` has accepted the award.
     accepted: bool,
     /// Participants that refused the award, with the reason.
     refusals: Vec<(usize, String)>,
 }
 
+/// Bidder that is offered the award, with its bid.
+#[derive(Default)]
+struct AwardCandidate<'a> {
+    index: usize,
+    price: u64,
+    terms: &'a str,
+}
+
+/// Recorded response to the announcement.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum ContractAnswer {
     Bid { price: u64, terms: String },
@@ -105,7 +121,7 @@ impl Protocol for ContractNet {
                 recipients: (0..self.answers.len()).collect(),
                 body: json!({ "award": self.rule(), "limit": self.limit }),
             },
-            Some((index, price, terms)) => Question {
+            Some(AwardCandidate { index, price, terms }) => Question {
                 phase: "awarding",
                 method: "session.accept",
                 recipients: vec![index],
@@ -115,7 +131,7 @@ impl Protocol for ContractNet {
     }
 
     fn accept_answer(&mut self, index: usize, answer: &str) -> Result<(), InvalidOption> {
-        if self.ranking.is_empty() {
+        if self.is_bidding() {
             let answer = match parse_answer(answer)? {
                 BidAnswer::Bid { price, terms } => ContractAnswer::Bid { price, terms },
                 BidAnswer::Declined { decline } => ContractAnswer::Declined(decline),
@@ -125,6 +141,7 @@ impl Protocol for ContractNet {
             }
             return Ok(());
         }
+
         let AcceptAnswer { accept, reason } = parse_answer(answer)?;
         if accept {
             self.accepted = true;
@@ -141,12 +158,15 @@ impl Protocol for ContractNet {
         if self.accepted {
             return RunStep::End(self.result_with_award());
         }
-        if self.ranking.is_empty() {
+
+        if self.is_bidding() {
             self.ranking = self.rank();
         } else {
+            // The candidate has refused or has not answered, so the next best bidder follows.
             self.expire_offer();
             self.offered += 1;
         }
+
         if self.candidate().is_some() {
             RunStep::Ask
         } else {
@@ -155,37 +175,34 @@ impl Protocol for ContractNet {
     }
 
     fn tally(&self) -> RunTally {
-        let bids =
-            self.agents.iter().zip(&self.answers).filter_map(|(agent, answer)| match answer {
-                Some(ContractAnswer::Bid { price, .. }) => Some((agent, *price)),
-                Some(ContractAnswer::Declined(_)) | None => None,
-            });
-        let bids: Vec<_> = bids.collect();
-        let max = bids.iter().map(|(_, price)| *price).chain(self.limit).max().unwrap_or(0);
-        let row = |(agent, amount): &(&Name, u64)| TallyRow {
-            label: agent.to_string(),
-            amount: *amount,
-            max,
-        };
+        let prices = (0..self.agents.len()).filter_map(|index| self.price(index));
+        let max = prices.chain(self.limit).max().unwrap_or(0);
+
+        let mut rows = Vec::new();
+        for (index, agent) in self.agents.iter().enumerate() {
+            if let Some(price) = self.price(index) {
+                rows.push(TallyRow { label: agent.to_string(), amount: price, max });
+            }
+        }
+
         let label = if self.highest { "at least" } else { "at most" };
         RunTally {
             unit: "price".to_owned(),
-            rows: bids.iter().map(row).collect(),
+            rows,
             threshold: self.limit.map(|amount| Threshold { label: label.to_owned(), amount }),
         }
     }
 
     fn participant_note(&self, index: usize) -> String {
-        let has_won = self.accepted && self.candidate().is_some_and(|(winner, ..)| winner == index);
-        let refusal = self.refusals.iter().find(|(bidder, _)| *bidder == index);
-        let bid = match self.answers.get(index) {
-            Some(Some(ContractAnswer::Bid { price, terms })) if terms.is_empty() => {
-                format!("bids {price}")
-            }
-            Some(Some(ContractAnswer::Bid { price, terms })) => format!("bids {price}: {terms}"),
-            Some(Some(ContractAnswer::Declined(reason))) => format!("declines: {reason}"),
-            Some(None) | None => return String::new(),
+        let Some(Some(answer)) = self.answers.get(index) else { return String::new() };
+        let bid = match answer {
+            ContractAnswer::Bid { price, terms } if terms.is_empty() => format!("bids {price}"),
+            ContractAnswer::Bid { price, terms } => format!("bids {price}: {terms}"),
+            ContractAnswer::Declined(reason) => format!("declines: {reason}"),
         };
+
+        let has_won = self.accepted && self.candidate().is_some_and(|winner| winner.index == index);
+        let refusal = self.refusals.iter().find(|(bidder, _)| *bidder == index);
         match refusal {
             Some((_, reason)) => format!("{bid}; refuses the award: {reason}"),
             None if has_won => format!("{bid}; accepts the award"),
@@ -193,12 +210,16 @@ impl Protocol for ContractNet {
         }
     }
 
-    fn matches_result(&self, _place: usize) -> Option<bool> {
+    fn matches_result(&self, _index: usize) -> Option<bool> {
         None
     }
 }
 
 impl ContractNet {
+    fn is_bidding(&self) -> bool {
+        self.ranking.is_empty()
+    }
+
     fn rule(&self) -> &'static str {
         if self.highest { "highest_price" } else { "lowest_price" }
     }
@@ -211,29 +232,37 @@ impl ContractNet {
     }
 
     /// Returns the bidder that is offered the award, with price and terms.
-    fn candidate(&self) -> Option<(usize, u64, &str)> {
+    fn candidate(&self) -> Option<AwardCandidate<'_>> {
         let index = *self.ranking.get(self.offered)?;
         match self.answers.get(index)? {
-            Some(ContractAnswer::Bid { price, terms }) => Some((index, *price, terms)),
+            Some(ContractAnswer::Bid { price, terms }) => {
+                Some(AwardCandidate { index, price: *price, terms })
+            }
             Some(ContractAnswer::Declined(_)) | None => None,
         }
     }
 
     /// Returns the bidders within the limit, best first.
     fn rank(&self) -> Vec<usize> {
-        let is_within_limit = |price: u64| match self.limit {
+        let mut bidders: Vec<usize> = (0..self.answers.len())
+            .filter(|&index| self.price(index).is_some_and(|price| self.is_within_limit(price)))
+            .collect();
+
+        // The sort is stable, so of equal bids the participant listed first wins.
+        if self.highest {
+            bidders.sort_by_key(|&index| Reverse(self.price(index)));
+        } else {
+            bidders.sort_by_key(|&index| self.price(index));
+        }
+        bidders
+    }
+
+    fn is_within_limit(&self, price: u64) -> bool {
+        match self.limit {
             Some(limit) if self.highest => price >= limit,
             Some(limit) => price <= limit,
             None => true,
-        };
-        let mut bids: Vec<(u64, usize)> = (0..self.answers.len())
-            .filter_map(|index| self.price(index).map(|price| (price, index)))
-            .filter(|(price, _)| is_within_limit(*price))
-            .collect();
-        bids.sort_unstable_by_key(|&(price, index)| {
-            (if self.highest { u64::MAX - price } else { price }, index)
-        });
-        bids.into_iter().map(|(_, index)| index).collect()
+        }
     }
 
     /// Counts a missing response to the award as a refusal.
@@ -246,36 +275,45 @@ impl ContractNet {
     }
 
     fn result_with_award(&self) -> RunResult {
-        let (index, price, terms) = self.candidate().unwrap_or_default();
+        let AwardCandidate { index, price, terms } = self.candidate().unwrap_or_default();
         let winner = self.agents.get(index);
         let name = winner.map(Name::to_string).unwrap_or_default();
+
         RunResult {
             settled: true,
             summary: format!("awarded to {name} at {price}"),
             result: json!({
-                "winner": winner, "price": price, "terms": terms, "refusals": self.refusals_by_agent(),
+                "winner": winner,
+                "price": price,
+                "terms": terms,
+                "refusals": self.refusals_by_agent(),
             }),
         }
     }
 
     fn result_without_award(&self) -> RunResult {
         let bids = (0..self.answers.len()).filter(|&index| self.price(index).is_some()).count();
-        let (reason, summary) = match (bids, self.ranking.len()) {
-            (0, _) => ("no_bids", "no deal: no bids".to_owned()),
-            (bids, 0) => ("none_within_limit", format!("no deal: none of {bids} within the limit")),
-            (_, offers) => ("all_refused", format!("no deal: all {offers} refused the award")),
+        let offers = self.ranking.len();
+        let (reason, summary) = if bids == 0 {
+            ("no_bids", "no deal: no bids".to_owned())
+        } else if offers == 0 {
+            ("none_within_limit", format!("no deal: none of {bids} within the limit"))
+        } else {
+            ("all_refused", format!("no deal: all {offers} refused the award"))
         };
-        RunResult {
-            settled: false,
-            summary,
-            result: json!({ "winner": null, "reason": reason, "refusals": self.refusals_by_agent() }),
-        }
+
+        let refusals = self.refusals_by_agent();
+        let result = json!({ "winner": null, "reason": reason, "refusals": refusals });
+        RunResult { settled: false, summary, result }
     }
 
     fn refusals_by_agent(&self) -> serde_json::Map<String, serde_json::Value> {
-        let by_agent_name = |(index, reason): &(usize, String)| {
-            self.agents.get(*index).map(|agent| (agent.to_string(), reason.as_str().into()))
-        };
-        self.refusals.iter().filter_map(by_agent_name).collect()
+        let mut refusals = serde_json::Map::new();
+        for (index, reason) in &self.refusals {
+            if let Some(agent) = self.agents.get(*index) {
+                refusals.insert(agent.to_string(), reason.as_str().into());
+            }
+        }
+        refusals
     }
 }

@@ -1,4 +1,8 @@
 //! Panel of judges: participants answer independently, and the answer with the best scores wins.
+//!
+//! The session has two rounds. In the first, the *solvers* answer the subject. In the second, each
+//! answer is scored from 0 to 100, by separate judges or else by the other solvers. If no scores
+//! arrive, the first answer is returned, but the session does not count as settled.
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
@@ -14,6 +18,9 @@ use crate::sessions::{
     InvalidOption, ProtocolOption, ProtocolOptionKind, SessionError, SessionOptions,
 };
 
+/// With fewer solvers, the judges would have nothing to choose from.
+const MIN_SOLVERS: usize = 2;
+
 /// Run of a panel of judges.
 ///
 /// Judges see the answers under numbers, without their authors.
@@ -22,11 +29,14 @@ pub(in crate::sessions) struct Panel {
     agents: Vec<Name>,
     /// Participants that only judge. If there are none, the authors of answers score each other.
     judges: Vec<usize>,
+    /// Answer of each participant, in the order of `agents`.
     answers: Vec<Option<String>>,
     /// Scores that each participant gives.
     scores: Vec<Option<JudgeScores>>,
+    /// Whether the second round has begun.
     is_judging: bool,
     tokens: TokenMeter,
+    /// Indices of the participants that are people.
     people: Vec<usize>,
     /// Words for each participant, for display.
     names: Vec<String>,
@@ -79,18 +89,19 @@ impl Protocol for Panel {
     ];
 
     fn begin(options: &SessionOptions, table: &ParticipantTable<'_>) -> Result<Self, SessionError> {
-        let index_of = |name: &String| table.agents.iter().position(|agent| agent.as_str() == name);
-        let judges: Option<Vec<usize>> = options.list("judges").iter().map(index_of).collect();
-        let judges = judges.ok_or_else(|| SessionError::Option {
-            option: "judges".to_owned(),
-            problem: InvalidOption::Unknown,
-        })?;
-        let solvers = solvers(table.agents.len(), &judges);
-        let min = 2;
-        let have = solvers.len();
-        if have < min {
-            return Err(SessionError::TooFewParticipants { have, min });
+        let mut judges = Vec::new();
+        for name in options.list("judges") {
+            let Some(index) = table.agents.iter().position(|agent| agent.as_str() == name) else {
+                return Err(SessionError::invalid_option("judges", InvalidOption::Unknown));
+            };
+            judges.push(index);
         }
+
+        let solvers = solvers(table.agents.len(), &judges);
+        if solvers.len() < MIN_SOLVERS {
+            return Err(SessionError::TooFewParticipants { have: solvers.len(), min: MIN_SOLVERS });
+        }
+
         Ok(Self {
             agents: table.agents.to_vec(),
             judges,
@@ -104,58 +115,32 @@ impl Protocol for Panel {
     }
 
     fn question(&self) -> Question {
-        let recipients =
-            if self.is_judging { self.scorers() } else { solvers(self.agents.len(), &self.judges) };
         let max_tokens = self.tokens.share();
         if !self.is_judging {
+            let recipients = solvers(self.agents.len(), &self.judges);
             let body = json!({ "max_tokens": max_tokens });
             return Question { phase: "answering", method: "session.solve", recipients, body };
         }
+
         let answers: BTreeMap<String, &String> =
             self.submitted_answers().map(|(index, answer)| (label(index), answer)).collect();
         let body = json!({ "answers": answers, "max_tokens": max_tokens });
-        Question { phase: "judging", method: "session.judge", recipients, body }
+        Question { phase: "judging", method: "session.judge", recipients: self.scorers(), body }
     }
 
     fn accept_answer(&mut self, index: usize, answer: &str) -> Result<(), InvalidOption> {
-        if !self.is_judging {
-            let SolverAnswer { answer, tokens } = parse_answer(answer)?;
-            if answer.is_empty() {
-                return Err(InvalidOption::Missing);
-            }
-            if let Some(slot) = self.answers.get_mut(index) {
-                *slot = Some(answer);
-            }
-            self.tokens.add(index, tokens);
-            return Ok(());
+        if self.is_judging {
+            self.accept_scores(index, answer)
+        } else {
+            self.accept_solution(index, answer)
         }
-        let JudgeAnswer { mut scores, reason, tokens } = parse_answer(answer)?;
-        let mut points = BTreeMap::new();
-        for (author, _) in self.submitted_answers() {
-            match scores.remove(&label(author)) {
-                // A judge's score for its own answer does not count.
-                _ if author == index => {}
-                Some(score @ 0..=100) => {
-                    points.insert(author, score);
-                }
-                Some(_) => return Err(InvalidOption::OutOfRange { min: 0, max: 100 }),
-                None => return Err(InvalidOption::Missing),
-            }
-        }
-        if !scores.is_empty() {
-            return Err(InvalidOption::Unknown);
-        }
-        if let Some(slot) = self.scores.get_mut(index) {
-            *slot = Some(JudgeScores { points, reason });
-        }
-        self.tokens.add(index, tokens);
-        Ok(())
     }
 
     fn next(&mut self, awaited: &[usize]) -> RunStep {
         if !awaited.is_empty() {
             return RunStep::Wait;
         }
+
         let judges = self.scorers();
         // The author of the only answer cannot judge it.
         let has_judges = !self.judges.is_empty() || judges.len() > 1;
@@ -163,50 +148,101 @@ impl Protocol for Panel {
         if is_last_round || !has_judges || !self.tokens.start_round(&judges) {
             return RunStep::End(self.finish());
         }
+
         self.is_judging = true;
         RunStep::Ask
     }
 
     fn tally(&self) -> RunTally {
-        let row = |(index, _): (usize, &String)| TallyRow {
-            label: self.name(index),
-            amount: self.mean(index).unwrap_or(0),
-            max: 100,
-        };
-        RunTally {
-            unit: "points".to_owned(),
-            rows: self.submitted_answers().map(row).collect(),
-            threshold: None,
+        let mut rows = Vec::new();
+        for (index, _) in self.submitted_answers() {
+            let amount = self.mean(index).unwrap_or(0);
+            rows.push(TallyRow { label: self.name(index), amount, max: 100 });
         }
+
+        RunTally { unit: "points".to_owned(), rows, threshold: None }
     }
 
     fn participant_note(&self, index: usize) -> String {
-        let answer = self.answers.get(index).and_then(Option::as_ref);
-        let reason = || Some(&self.scores.get(index)?.as_ref()?.reason);
-        answer.or_else(reason).map_or_else(String::new, |text| Excerpt::new(text).into())
+        if let Some(Some(answer)) = self.answers.get(index) {
+            Excerpt::new(answer).into()
+        } else if let Some(Some(scores)) = self.scores.get(index) {
+            Excerpt::new(&scores.reason).into()
+        } else {
+            String::new()
+        }
     }
 
-    fn matches_result(&self, _place: usize) -> Option<bool> {
+    fn matches_result(&self, _index: usize) -> Option<bool> {
         None
     }
 }
 
 impl Panel {
+    /// Records the answer of a solver in the first round.
+    fn accept_solution(&mut self, solver: usize, response: &str) -> Result<(), InvalidOption> {
+        let SolverAnswer { answer, tokens } = parse_answer(response)?;
+        if answer.is_empty() {
+            return Err(InvalidOption::Missing);
+        }
+
+        if let Some(slot) = self.answers.get_mut(solver) {
+            *slot = Some(answer);
+        }
+        self.tokens.add(solver, tokens);
+        Ok(())
+    }
+
+    /// Records the scores of a judge, which must cover the answers of all other participants.
+    fn accept_scores(&mut self, judge: usize, response: &str) -> Result<(), InvalidOption> {
+        let JudgeAnswer { mut scores, reason, tokens } = parse_answer(response)?;
+
+        let mut points = BTreeMap::new();
+        for (author, _) in self.submitted_answers() {
+            let score = scores.remove(&label(author));
+            // Judges do not see the authors, so they may score their own answer. It does not count.
+            if author == judge {
+                continue;
+            }
+
+            let score = score.ok_or(InvalidOption::Missing)?;
+            if score > 100 {
+                return Err(InvalidOption::OutOfRange { min: 0, max: 100 });
+            }
+            points.insert(author, score);
+        }
+
+        // The remaining scores are for answers that do not exist.
+        if !scores.is_empty() {
+            return Err(InvalidOption::Unknown);
+        }
+
+        if let Some(slot) = self.scores.get_mut(judge) {
+            *slot = Some(JudgeScores { points, reason });
+        }
+        self.tokens.add(judge, tokens);
+        Ok(())
+    }
+
     fn name(&self, index: usize) -> String {
         self.names.get(index).cloned().unwrap_or_default()
     }
 
     /// Returns the participants that score answers.
     fn scorers(&self) -> Vec<usize> {
-        match self.judges.as_slice() {
-            [] => self.submitted_answers().map(|(index, _)| index).collect(),
-            judges => judges.to_vec(),
+        if self.judges.is_empty() {
+            self.submitted_answers().map(|(index, _)| index).collect()
+        } else {
+            self.judges.clone()
         }
     }
 
+    /// Returns the answers of the first round, each with the index of its author.
     fn submitted_answers(&self) -> impl Iterator<Item = (usize, &String)> {
-        let answers = self.answers.iter().enumerate();
-        answers.filter_map(|(index, answer)| Some((index, answer.as_ref()?)))
+        self.answers
+            .iter()
+            .enumerate()
+            .filter_map(|(index, answer)| Some((index, answer.as_ref()?)))
     }
 
     /// Returns the mean points of an answer; `None` without a score.
@@ -218,50 +254,62 @@ impl Panel {
     /// Returns the sum and the number of the scores of an answer. If people have scored it, only
     /// their scores count (K8).
     fn points(&self, index: usize) -> (u64, u64) {
-        let score_by = |judge: usize| self.scores.get(judge)?.as_ref()?.points.get(&index).copied();
-        let mut scores: Vec<u64> = self.people.iter().copied().filter_map(score_by).collect();
+        let mut scores: Vec<u64> =
+            self.people.iter().filter_map(|&person| self.score(person, index)).collect();
         if scores.is_empty() {
-            scores.extend((0..self.scores.len()).filter_map(score_by));
+            scores = (0..self.scores.len()).filter_map(|judge| self.score(judge, index)).collect();
         }
+
         (scores.iter().sum(), scores.len() as u64)
+    }
+
+    /// Returns the points that `judge` gave to the answer of `author`.
+    fn score(&self, judge: usize, author: usize) -> Option<u64> {
+        let scores = self.scores.get(judge)?.as_ref()?;
+        scores.points.get(&author).copied()
     }
 
     /// Returns the author of the answer with the best mean score. Ties go to the participant listed
     /// first.
     fn winner(&self) -> Option<usize> {
-        let thousandths = |index: usize| {
+        let mut winner = None;
+        let mut best_mean = 0;
+        for (index, _) in self.submitted_answers() {
             let (sum, count) = self.points(index);
             // Thousandths are precise enough to tell apart the means of up to eight judges.
-            (sum * 1_000).checked_div(count)
-        };
-        let candidates = self
-            .submitted_answers()
-            .filter_map(|(index, _)| Some((thousandths(index)?, Reverse(index))));
-        candidates.max().map(|(_, Reverse(index))| index)
+            let Some(mean) = (sum * 1_000).checked_div(count) else { continue };
+
+            if winner.is_none() || mean > best_mean {
+                winner = Some(index);
+                best_mean = mean;
+            }
+        }
+        winner
     }
 
     /// Returns the judges that gave another answer more points than the winner, with their reasons.
     fn dissent(&self, winner: usize) -> BTreeMap<String, String> {
-        let judges = self.scores.iter().enumerate();
-        let objection = |(judge, scores): (usize, &Option<JudgeScores>)| {
-            let JudgeScores { points, reason } = scores.as_ref()?;
-            let (best_points, favourite) =
-                points.iter().map(|(index, best_points)| (best_points, Reverse(index))).max()?;
-            let prefers_another = points.get(&winner).is_some_and(|points| best_points > points);
-            let text = format!("prefers {}: {reason}", self.name(*favourite.0));
-            prefers_another.then(|| (self.name(judge), text.trim_end_matches(": ").to_owned()))
-        };
-        judges.filter_map(objection).collect()
+        let mut dissent = BTreeMap::new();
+        for (judge, scores) in self.scores.iter().enumerate() {
+            let Some(scores) = scores else { continue };
+            let Some(favourite) = scores.preferred_to(winner) else { continue };
+
+            // The colon is dropped if the judge gave no reason.
+            let text = format!("prefers {}: {}", self.name(favourite), scores.reason);
+            dissent.insert(self.name(judge), text.trim_end_matches(": ").to_owned());
+        }
+        dissent
     }
 
     fn finish(&self) -> RunResult {
         let winner = self.winner();
-        let (index, text) = match winner {
+        let chosen = match winner {
             Some(winner) => self.submitted_answers().find(|(index, _)| *index == winner),
             None => self.submitted_answers().next(),
-        }
-        .unzip();
+        };
+        let (author, text) = chosen.unzip();
         let dissent = winner.map(|winner| self.dissent(winner)).unwrap_or_default();
+
         let summary = match winner {
             Some(winner) => {
                 let points = self.mean(winner).unwrap_or(0);
@@ -275,14 +323,27 @@ impl Panel {
             }
             None => "no scores: the first answer stands without a judgement".to_owned(),
         };
+
         let result = TextResult {
             text: text.cloned().unwrap_or_default(),
-            author: index.and_then(|index| self.agents.get(index).cloned()),
+            author: author.and_then(|index| self.agents.get(index).cloned()),
             dissent,
             tokens: self.tokens.used(),
             cost_thousandths: self.tokens.cost(),
         };
         RunResult { settled: winner.is_some(), summary, result: json!(result) }
+    }
+}
+
+impl JudgeScores {
+    /// Returns the author of the judge's favourite answer, if that answer got more points than the
+    /// answer of `winner`. Of several favourites, the first is returned.
+    fn preferred_to(&self, winner: usize) -> Option<usize> {
+        let winner_points = self.points.get(&winner)?;
+        let (favourite, best_points) =
+            self.points.iter().max_by_key(|&(author, points)| (*points, Reverse(*author)))?;
+
+        if best_points > winner_points { Some(*favourite) } else { None }
     }
 }
 

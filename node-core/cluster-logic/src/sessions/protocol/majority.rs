@@ -1,4 +1,8 @@
 //! Majority of independent answers (self-consistency; Wang et al., ICLR 2023).
+//!
+//! In a single round, each participant answers the subject in its own words. Answers that differ
+//! only in case, spacing or enclosing punctuation form a group, and a group with more than half of
+//! the voters wins. If people take part, the others are *advisers*, whose answers are not counted.
 
 use std::{cmp::Reverse, collections::BTreeMap};
 
@@ -19,6 +23,7 @@ use crate::sessions::{
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::sessions) struct Majority {
     agents: Vec<Name>,
+    /// Answer of each participant, in the order of `agents`; `None` without a response.
     answers: Vec<Option<MajorityBallot>>,
     /// `true` if the session ends as soon as an answer has the majority.
     early: bool,
@@ -74,6 +79,7 @@ impl Protocol for Majority {
 
     fn begin(options: &SessionOptions, table: &ParticipantTable<'_>) -> Result<Self, SessionError> {
         let recipients: Vec<usize> = (0..table.agents.len()).collect();
+
         Ok(Self {
             agents: table.agents.to_vec(),
             answers: vec![None; table.agents.len()],
@@ -97,6 +103,7 @@ impl Protocol for Majority {
         if normalize(&answer).is_empty() {
             return Err(InvalidOption::Missing);
         }
+
         if let Some(slot) = self.answers.get_mut(index) {
             *slot = Some(MajorityBallot { answer: answer.trim().to_owned(), reason });
         }
@@ -105,20 +112,24 @@ impl Protocol for Majority {
     }
 
     fn next(&mut self, awaited: &[usize]) -> RunStep {
-        let is_decided = awaited.is_empty() || self.early && self.winner().is_some();
+        let is_decided = awaited.is_empty() || (self.early && self.winner().is_some());
         if is_decided { RunStep::End(self.finish()) } else { RunStep::Wait }
     }
 
     fn tally(&self) -> RunTally {
-        let row = |group: &AnswerGroup<'_>| TallyRow {
-            label: Excerpt::new(group.answer).into(),
-            amount: group.members.len() as u64,
-            max: self.voter_count() as u64,
-        };
+        let mut rows = Vec::new();
+        for group in self.groups() {
+            rows.push(TallyRow {
+                label: Excerpt::new(group.answer).into(),
+                amount: group.members.len() as u64,
+                max: self.voter_count() as u64,
+            });
+        }
+
         let amount = self.required_answers() as u64;
         RunTally {
             unit: "answers".to_owned(),
-            rows: self.groups().iter().map(row).collect(),
+            rows,
             threshold: Some(Threshold { label: "more than half".to_owned(), amount }),
         }
     }
@@ -127,13 +138,15 @@ impl Protocol for Majority {
         let Some(Some(MajorityBallot { answer, reason })) = self.answers.get(index) else {
             return String::new();
         };
+
         let separator = if reason.is_empty() { "" } else { ": " };
         Excerpt::new(&format!("{answer}{separator}{reason}")).into()
     }
 
     fn matches_result(&self, index: usize) -> Option<bool> {
         let ballot = self.answers.get(index)?.as_ref()?;
-        Some(normalize(self.winner()?.answer) == normalize(&ballot.answer))
+        let winner = self.winner()?;
+        Some(normalize(winner.answer) == normalize(&ballot.answer))
     }
 
     fn is_adviser(&self, index: usize) -> bool {
@@ -152,17 +165,20 @@ impl Majority {
 
     /// Returns the groups, the largest first. Ties go to the participant listed first.
     fn groups(&self) -> Vec<AnswerGroup<'_>> {
-        let mut groups = BTreeMap::new();
-        let ballots = self.answers.iter().enumerate();
-        for (index, ballot) in ballots.filter(|(index, _)| !self.is_adviser(*index)) {
+        let mut by_answer = BTreeMap::new();
+        for (index, ballot) in self.answers.iter().enumerate() {
             let Some(MajorityBallot { answer, .. }) = ballot else { continue };
-            let group = groups.entry(normalize(answer));
-            group
-                .or_insert_with(|| AnswerGroup { answer, members: Vec::new() })
-                .members
-                .push(index);
+            if self.is_adviser(index) {
+                continue;
+            }
+
+            let group = by_answer
+                .entry(normalize(answer))
+                .or_insert_with(|| AnswerGroup { answer, members: Vec::new() });
+            group.members.push(index);
         }
-        let mut groups: Vec<AnswerGroup<'_>> = groups.into_values().collect();
+
+        let mut groups: Vec<AnswerGroup<'_>> = by_answer.into_values().collect();
         groups.sort_by_key(|group| (Reverse(group.members.len()), group.members.first().copied()));
         groups
     }
@@ -171,11 +187,26 @@ impl Majority {
         self.groups().into_iter().find(|group| group.members.len() >= self.required_answers())
     }
 
+    /// Returns the answers of the voters that are not among the `leaders`, by name.
+    fn dissent(&self, leaders: &[usize]) -> BTreeMap<String, String> {
+        let mut dissent = BTreeMap::new();
+        for (index, agent) in self.agents.iter().enumerate() {
+            let Some(Some(ballot)) = self.answers.get(index) else { continue };
+            if !leaders.contains(&index) && !self.is_adviser(index) {
+                dissent.insert(agent.to_string(), ballot.answer.clone());
+            }
+        }
+        dissent
+    }
+
+    /// Returns the result, which names the most frequent answer even if it has no majority.
     fn finish(&self) -> RunResult {
         let groups = self.groups();
         let leader = groups.first();
         let members = leader.map(|group| group.members.as_slice()).unwrap_or_default();
-        let (count, total) = (members.len(), self.voter_count());
+
+        let count = members.len();
+        let total = self.voter_count();
         let settled = count >= self.required_answers();
         let summary = match leader {
             Some(group) if settled => {
@@ -184,16 +215,11 @@ impl Majority {
             Some(_) => format!("no majority: the most frequent answer has {count} of {total}"),
             None => "no answers".to_owned(),
         };
-        let ballots = self.agents.iter().zip(&self.answers).enumerate();
-        let dissents = |index: &usize| !members.contains(index) && !self.is_adviser(*index);
-        let dissent =
-            ballots.filter(|(index, _)| dissents(index)).filter_map(|(_, (agent, ballot))| {
-                Some((agent.to_string(), ballot.as_ref()?.answer.clone()))
-            });
+
         let result = TextResult {
             text: leader.map(|group| group.answer.to_owned()).unwrap_or_default(),
             author: members.first().and_then(|index| self.agents.get(*index).cloned()),
-            dissent: dissent.collect(),
+            dissent: self.dissent(members),
             tokens: self.tokens.used(),
             cost_thousandths: self.tokens.cost(),
         };
@@ -206,11 +232,12 @@ impl Majority {
 ///
 /// Only ASCII is folded, because the tables of Unicode differ between versions of Covey.
 fn normalize(answer: &str) -> String {
-    let is_enclosing = |character: char| " \"'`*".contains(character);
+    const ENCLOSING: [char; 5] = [' ', '"', '\'', '`', '*'];
+
     let words: Vec<&str> = answer.split_ascii_whitespace().collect();
     words
         .join(" ")
-        .trim_start_matches(is_enclosing)
-        .trim_end_matches(|character: char| character == '.' || is_enclosing(character))
+        .trim_start_matches(ENCLOSING)
+        .trim_end_matches(|character: char| character == '.' || ENCLOSING.contains(&character))
         .to_ascii_lowercase()
 }

@@ -1,5 +1,8 @@
-//! Review: the first participant proposes a text, the others criticise, and the proposer revises until
-//! all accept.
+//! Review: the first participant proposes a text, the others criticise, and the proposer revises
+//! until all accept.
+//!
+//! Rounds of proposing and of reviewing alternate. If the permitted proposals or the budget run out
+//! first, the result is the last reviewed text with the objections to it.
 
 use std::collections::BTreeMap;
 
@@ -15,6 +18,9 @@ use super::{
 use crate::sessions::{
     InvalidOption, ProtocolOption, ProtocolOptionKind, SessionError, SessionOptions,
 };
+
+/// Index of the participant that writes the text.
+const PROPOSER: usize = 0;
 
 /// Run of a review.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -33,6 +39,7 @@ pub(in crate::sessions) struct Review {
     reviewers: Vec<usize>,
     /// Latest verdict of each participant.
     verdicts: Vec<Option<ReviewVerdict>>,
+    /// Whether the current round asks the reviewers, rather than the proposer.
     is_reviewing: bool,
     tokens: TokenMeter,
     /// People among the reviewers. No text is accepted without each of them (K8).
@@ -94,8 +101,8 @@ impl Protocol for Review {
             reviewers: (1..table.agents.len()).collect(),
             verdicts: vec![None; table.agents.len()],
             is_reviewing: false,
-            tokens: TokenMeter::new(options, table.agents, &[0])?,
-            people: table.people().into_iter().filter(|index| *index != 0).collect(),
+            tokens: TokenMeter::new(options, table.agents, &[PROPOSER])?,
+            people: table.people().into_iter().filter(|index| *index != PROPOSER).collect(),
         })
     }
 
@@ -108,12 +115,14 @@ impl Protocol for Review {
                 body: json!({ "proposal": self.proposal, "max_tokens": self.tokens.share() }),
             };
         }
+
         Question {
             phase: if self.rejected.is_none() { "proposing" } else { "revising" },
             method: "session.propose",
-            recipients: vec![0],
+            recipients: vec![PROPOSER],
             body: json!({
-                "proposal": self.rejected, "critiques": self.dissent(),
+                "proposal": self.rejected,
+                "critiques": self.dissent(),
                 "max_tokens": self.tokens.share(),
             }),
         }
@@ -125,14 +134,18 @@ impl Protocol for Review {
             if proposal.is_empty() {
                 return Err(InvalidOption::Missing);
             }
+
             self.proposal = Some(proposal);
             self.tokens.add(index, tokens);
             return Ok(());
         }
+
         let ReviewerAnswer { accept, critique, tokens } = parse_answer(answer)?;
+        // An objection without a critique would give the proposer nothing to work with.
         if !accept && critique.is_empty() {
             return Err(InvalidOption::Missing);
         }
+
         if let Some(slot) = self.verdicts.get_mut(index) {
             *slot = Some(ReviewVerdict { accepts: accept, critique });
         }
@@ -144,32 +157,14 @@ impl Protocol for Review {
         if !awaited.is_empty() {
             return RunStep::Wait;
         }
-        if self.is_reviewing {
-            let has_verdict =
-                |index: &usize| self.verdicts.get(*index).is_some_and(Option::is_some);
-            let reviewers: Vec<usize> =
-                self.reviewers.iter().copied().filter(has_verdict).collect();
-            self.reviewers = reviewers;
-            let is_last_round =
-                self.dissent().is_empty() || self.round >= self.rounds || self.lacks_person();
-            if is_last_round || !self.tokens.start_round(&[0]) {
-                return RunStep::End(self.finish());
-            }
-            self.rejected = self.proposal.take();
-        } else {
-            if self.proposal.is_none() || !self.tokens.start_round(&self.reviewers) {
-                return RunStep::End(self.finish());
-            }
-            self.verdicts = vec![None; self.agents.len()];
-            self.round += 1;
-        }
-        self.is_reviewing = !self.is_reviewing;
-        RunStep::Ask
+
+        if self.is_reviewing { self.after_review() } else { self.after_proposal() }
     }
 
     fn tally(&self) -> RunTally {
         let max = self.agents.len().saturating_sub(1) as u64;
         let row = TallyRow { label: "accept".to_owned(), amount: self.count_accepting(), max };
+
         RunTally {
             unit: "reviewers".to_owned(),
             rows: vec![row],
@@ -178,28 +173,57 @@ impl Protocol for Review {
     }
 
     fn participant_note(&self, index: usize) -> String {
-        if index == 0 {
-            let proposal = self.proposal.as_ref().or(self.rejected.as_ref());
-            return proposal.map_or_else(String::new, |text| Excerpt::new(text).into());
+        if index == PROPOSER {
+            return match self.proposal.as_ref().or(self.rejected.as_ref()) {
+                Some(text) => Excerpt::new(text).into(),
+                None => String::new(),
+            };
         }
-        match self.verdicts.get(index) {
-            Some(Some(ReviewVerdict { accepts: true, critique })) if critique.is_empty() => {
-                "accepts".to_owned()
-            }
-            Some(Some(ReviewVerdict { accepts, critique })) => {
-                let verdict = if *accepts { "accepts" } else { "objects" };
-                format!("{verdict}: {}", Excerpt::new(critique).as_str())
-            }
-            Some(None) | None => String::new(),
+
+        let Some(Some(verdict)) = self.verdicts.get(index) else { return String::new() };
+        if verdict.accepts && verdict.critique.is_empty() {
+            return "accepts".to_owned();
         }
+
+        let stance = if verdict.accepts { "accepts" } else { "objects" };
+        format!("{stance}: {}", Excerpt::new(&verdict.critique).as_str())
     }
 
-    fn matches_result(&self, _place: usize) -> Option<bool> {
+    fn matches_result(&self, _index: usize) -> Option<bool> {
         None
     }
 }
 
 impl Review {
+    /// Passes the new proposal to the reviewers, if there is a proposal and the budget allows.
+    fn after_proposal(&mut self) -> RunStep {
+        if self.proposal.is_none() || !self.tokens.start_round(&self.reviewers) {
+            return RunStep::End(self.finish());
+        }
+
+        self.verdicts = vec![None; self.agents.len()];
+        self.round += 1;
+        self.is_reviewing = true;
+        RunStep::Ask
+    }
+
+    /// Asks the proposer for a revision, if one is needed and still possible.
+    fn after_review(&mut self) -> RunStep {
+        // A reviewer that has not responded is not asked again.
+        self.reviewers.retain(|&index| matches!(self.verdicts.get(index), Some(Some(_))));
+
+        // Once a person has dropped out, no revision could be accepted any more (K8).
+        let is_last_round =
+            self.dissent().is_empty() || self.round >= self.rounds || self.lacks_person();
+        if is_last_round || !self.tokens.start_round(&[PROPOSER]) {
+            return RunStep::End(self.finish());
+        }
+
+        self.rejected = self.proposal.take();
+        self.is_reviewing = false;
+        RunStep::Ask
+    }
+
     /// Returns `true` if a person has failed to review a proposal.
     fn lacks_person(&self) -> bool {
         self.people.iter().any(|person| !self.reviewers.contains(person))
@@ -211,12 +235,15 @@ impl Review {
 
     /// Returns the objections to the latest reviewed proposal.
     fn dissent(&self) -> BTreeMap<String, String> {
-        let verdicts = self.agents.iter().zip(&self.verdicts);
-        let objection = |(agent, verdict): (&Name, &Option<ReviewVerdict>)| {
-            let objection = verdict.as_ref().filter(|verdict| !verdict.accepts)?;
-            Some((agent.to_string(), objection.critique.clone()))
-        };
-        verdicts.filter_map(objection).collect()
+        let mut objections = BTreeMap::new();
+        for (agent, verdict) in self.agents.iter().zip(&self.verdicts) {
+            if let Some(verdict) = verdict
+                && !verdict.accepts
+            {
+                objections.insert(agent.to_string(), verdict.critique.clone());
+            }
+        }
+        objections
     }
 
     fn finish(&self) -> RunResult {
@@ -224,26 +251,26 @@ impl Review {
         let dissent = self.dissent();
         let settled =
             self.is_reviewing && accept_count > 0 && dissent.is_empty() && !self.lacks_person();
-        // The verdicts are about the previous proposal until the next review.
+
+        // If a revision was never reviewed, the result is the previous proposal, because that is
+        // the text which the verdicts are about.
         let reviewed_proposal = if self.is_reviewing { None } else { self.rejected.as_ref() };
         let text = reviewed_proposal.or(self.proposal.as_ref());
+
         let reviewers = self.agents.len().saturating_sub(1);
-        let summary = match text {
-            Some(_) if settled => {
-                format!(
-                    "accepted by {accept_count} of {reviewers} reviewers, as proposal {}",
-                    self.round
-                )
-            }
-            Some(_) => format!(
-                "not accepted: {accept_count} of {reviewers} reviewers accept proposal {}{}",
-                self.round,
-                if self.tokens.is_used_up() { ", and the budget is used up" } else { "" }
-            ),
-            None => "no proposal".to_owned(),
+        let supporters = format!("{accept_count} of {reviewers} reviewers");
+        let round = self.round;
+        let summary = if text.is_none() {
+            "no proposal".to_owned()
+        } else if settled {
+            format!("accepted by {supporters}, as proposal {round}")
+        } else {
+            let budget = if self.tokens.is_used_up() { ", and the budget is used up" } else { "" };
+            format!("not accepted: {supporters} accept proposal {round}{budget}")
         };
+
         let result = TextResult {
-            author: text.and_then(|_| self.agents.first().cloned()),
+            author: if text.is_some() { self.agents.get(PROPOSER).cloned() } else { None },
             text: text.cloned().unwrap_or_default(),
             dissent,
             tokens: self.tokens.used(),

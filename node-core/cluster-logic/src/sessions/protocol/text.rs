@@ -1,5 +1,9 @@
 //! Results and budgets, shared by the protocols whose participants write text, such as language
 //! models.
+//!
+//! A session may have a budget in tokens, in credits, or in both. Before each round, the rest of
+//! the budget is divided among the participants that are asked, and each is told its limit. Credits
+//! are only a measure here: no account is charged.
 
 use std::collections::BTreeMap;
 
@@ -87,23 +91,12 @@ impl TokenMeter {
         agents: &[Name],
         recipients: &[usize],
     ) -> Result<Self, SessionError> {
-        let option_error = |option: &ProtocolOption, problem| SessionError::Option {
-            option: option.name.to_owned(),
-            problem,
-        };
-        let stated_prices = options.amounts(Self::PRICES.name);
-        let is_known = |name: &String| agents.iter().any(|agent| agent.as_str() == name);
-        if !stated_prices.iter().all(|(name, _)| is_known(name)) {
-            return Err(option_error(&Self::PRICES, InvalidOption::Unknown));
-        }
-        let price = |agent: &Name| {
-            stated_prices.iter().find(|(name, _)| name == agent.as_str()).map(|(_, price)| *price)
-        };
-        let prices: Option<Vec<u64>> = agents.iter().map(price).collect();
+        let prices = Self::read_prices(options, agents)?;
         let credits = options.number(Self::CREDITS.name);
         if credits.is_some() && prices.is_none() {
-            return Err(option_error(&Self::PRICES, InvalidOption::Missing));
+            return Err(SessionError::invalid_option(Self::PRICES.name, InvalidOption::Missing));
         }
+
         let mut meter = Self {
             budget: options.number(Self::TOKENS.name),
             used: None,
@@ -115,12 +108,40 @@ impl TokenMeter {
         if meter.start_round(recipients) {
             return Ok(meter);
         }
+
+        // A budget is too small even for the first round. The error names it, with its minimum.
         let tokens = u64::try_from(recipients.len()).unwrap_or(u64::MAX);
         let (option, min) = match meter.budget {
             Some(budget) if budget < tokens => (Self::TOKENS, tokens),
-            Some(_) | None => (Self::CREDITS, meter.price_of(recipients).div_ceil(1_000)),
+            _ => (Self::CREDITS, meter.price_of(recipients).div_ceil(1_000)),
         };
-        Err(option_error(&option, InvalidOption::OutOfRange { min, max: u64::MAX }))
+        let problem = InvalidOption::OutOfRange { min, max: u64::MAX };
+        Err(SessionError::invalid_option(option.name, problem))
+    }
+
+    /// Returns the price of each participant, in the order of `agents`; `None` unless all have one.
+    fn read_prices(
+        options: &SessionOptions,
+        agents: &[Name],
+    ) -> Result<Option<Vec<u64>>, SessionError> {
+        let stated = options.amounts(Self::PRICES.name);
+        for (name, _) in &stated {
+            if !agents.iter().any(|agent| agent.as_str() == name) {
+                return Err(SessionError::invalid_option(
+                    Self::PRICES.name,
+                    InvalidOption::Unknown,
+                ));
+            }
+        }
+
+        let mut prices = Vec::new();
+        for agent in agents {
+            let Some((_, price)) = stated.iter().find(|(name, _)| name == agent.as_str()) else {
+                return Ok(None);
+            };
+            prices.push(*price);
+        }
+        Ok(Some(prices))
     }
 
     /// Divides the rest of the budgets among the `recipients` of the next round, and reserves their
@@ -130,21 +151,28 @@ impl TokenMeter {
         let charged = self.charged.iter().copied().fold(0, u64::saturating_add);
         let share_by_tokens =
             self.budget.map(|budget| budget.saturating_sub(charged) / count.max(1));
+
         let cost = self.cost().unwrap_or(0);
         let price = self.price_of(recipients);
         let share_by_credits =
             self.credits.map(|credits| credits.saturating_sub(cost) / price.max(1));
-        self.share = share_by_tokens.into_iter().chain(share_by_credits).min();
+
+        self.share = match (share_by_tokens, share_by_credits) {
+            (Some(by_tokens), Some(by_credits)) => Some(by_tokens.min(by_credits)),
+            (share, None) | (None, share) => share,
+        };
+
         for index in recipients {
             if let Some(charged) = self.charged.get_mut(*index) {
                 *charged = charged.saturating_add(self.share.unwrap_or(0));
             }
         }
+
         !self.is_used_up()
     }
 
-    /// Returns the tokens for each response; `None` without a budget. Constant during a round,
-    /// since a new steward repeats the same question.
+    /// Returns the tokens for each response; `None` without a budget. The value is constant during
+    /// a round, because a node that takes over the session must repeat the same question.
     pub(super) fn share(&self) -> Option<u64> {
         self.share
     }
@@ -157,6 +185,7 @@ impl TokenMeter {
     /// Replaces the reserve of a participant by the reported tokens, if any.
     pub(super) fn add(&mut self, index: usize, tokens: Option<u64>) {
         let Some(tokens) = tokens else { return };
+
         self.used = Some(self.used.unwrap_or(0).saturating_add(tokens));
         if let Some(charged) = self.charged.get_mut(index) {
             let without_reservation = charged.saturating_sub(self.share.unwrap_or(0));
@@ -169,12 +198,18 @@ impl TokenMeter {
         self.used
     }
 
-    /// Returns the cost in thousandths of a credit, reserves included; `None` unless all participants
-    /// have a price.
+    /// Returns the cost in thousandths of a credit, including reserved tokens; `None` unless all
+    /// participants have a price.
     pub(super) fn cost(&self) -> Option<u64> {
-        let charged = self.charged.iter().zip(&self.prices);
-        let costs = charged.map(|(tokens, price)| tokens.saturating_mul(*price));
-        (!self.prices.is_empty()).then(|| costs.fold(0, u64::saturating_add))
+        if self.prices.is_empty() {
+            return None;
+        }
+
+        let mut cost: u64 = 0;
+        for (tokens, price) in self.charged.iter().zip(&self.prices) {
+            cost = cost.saturating_add(tokens.saturating_mul(*price));
+        }
+        Some(cost)
     }
 
     /// Returns the price of one token from each of the `recipients`, added up.

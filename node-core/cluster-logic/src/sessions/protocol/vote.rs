@@ -1,4 +1,8 @@
 //! Vote: each participant has one ballot, and an option with enough ballots wins.
+//!
+//! The vote has a single round, and may end early once the missing ballots cannot change the winner
+//! (K4). If people take part, models and agents are *advisers*: their ballots are shown, but not
+//! counted. All other participants are the *voters*.
 
 use covey_types::ids::Name;
 use serde::{Deserialize, Serialize};
@@ -25,11 +29,13 @@ pub(in crate::sessions) struct Vote {
     /// `true` if the vote ends as soon as the winner is certain.
     early: bool,
     agents: Vec<Name>,
+    /// Ballot of each participant, in the order of `agents`; `None` without a response.
     ballots: Vec<Option<VoteBallot>>,
     /// Participants whose ballots are not counted.
     advisers: Vec<usize>,
 }
 
+/// Rule for the number of ballots that an option needs to win.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 enum VoteRule {
     Majority,
@@ -44,6 +50,16 @@ struct VoteBallot {
     /// Index of the option; `None`: abstention.
     option: Option<usize>,
     reason: String,
+}
+
+/// Voters that did not vote for the leading option.
+#[derive(Default)]
+struct NonSupporters<'a> {
+    /// Voted for another option.
+    dissent: Vec<&'a Name>,
+    abstained: Vec<&'a Name>,
+    /// Did not respond.
+    absent: Vec<&'a Name>,
 }
 
 /// Response of a participant.
@@ -112,15 +128,18 @@ impl Protocol for Vote {
             "super_majority" => VoteRule::SuperMajority,
             "unanimous" => VoteRule::Unanimous,
             "plurality" => VoteRule::Plurality,
-            "percent" => VoteRule::Percent(percent.ok_or_else(|| SessionError::Option {
-                option: "percent".to_owned(),
-                problem: InvalidOption::Missing,
-            })?),
+            "percent" => match percent {
+                Some(percent) => VoteRule::Percent(percent),
+                None => {
+                    return Err(SessionError::invalid_option("percent", InvalidOption::Missing));
+                }
+            },
             _ => VoteRule::Majority,
         };
         if percent.is_some() && !matches!(rule, VoteRule::Percent(_)) {
             return Err(option_without_effect("percent"));
         }
+
         Ok(Self {
             options: options.list("options"),
             rule,
@@ -144,16 +163,13 @@ impl Protocol for Vote {
 
     fn accept_answer(&mut self, index: usize, answer: &str) -> Result<(), InvalidOption> {
         let VoteAnswer { option, abstain, reason } = parse_answer(answer)?;
-        let position_of = |choice: &str| self.options.iter().position(|option| option == choice);
-        let option =
-            match option.as_deref() {
-                None if abstain => None,
-                None => return Err(InvalidOption::Missing),
-                Some(_) if abstain => return Err(InvalidOption::NoEffect),
-                Some(choice) => Some(position_of(choice).ok_or_else(|| {
-                    InvalidOption::InvalidChoice { choices: self.options.clone() }
-                })?),
-            };
+        let option = match option.as_deref() {
+            None if abstain => None,
+            None => return Err(InvalidOption::Missing),
+            Some(_) if abstain => return Err(InvalidOption::NoEffect),
+            Some(choice) => Some(self.index_of(choice)?),
+        };
+
         if let Some(ballot) = self.ballots.get_mut(index) {
             *ballot = Some(VoteBallot { option, reason });
         }
@@ -161,29 +177,36 @@ impl Protocol for Vote {
     }
 
     fn next(&mut self, awaited: &[usize]) -> RunStep {
-        let decided = awaited.is_empty() || self.early && self.is_decided(awaited.len());
+        let decided = awaited.is_empty() || (self.early && self.is_decided(awaited.len()));
         if decided { RunStep::End(self.finish()) } else { RunStep::Wait }
     }
 
     fn tally(&self) -> RunTally {
         let max = self.voter_count();
-        let rows = self.options.iter().zip(self.counts());
-        let rows = rows.map(|(label, count)| TallyRow { label: label.clone(), amount: count, max });
-        let threshold = Threshold { label: self.rule.describe(), amount: self.required_ballots() };
-        RunTally {
-            unit: "ballots".to_owned(),
-            rows: rows.collect(),
-            threshold: (self.rule != VoteRule::Plurality).then_some(threshold),
+        let mut rows = Vec::new();
+        for (option, count) in self.options.iter().zip(self.counts()) {
+            rows.push(TallyRow { label: option.clone(), amount: count, max });
         }
+
+        let threshold = if self.rule == VoteRule::Plurality {
+            None
+        } else {
+            Some(Threshold { label: self.rule.describe(), amount: self.required_ballots() })
+        };
+
+        RunTally { unit: "ballots".to_owned(), rows, threshold }
     }
 
     fn participant_note(&self, index: usize) -> String {
         let Some(Some(ballot)) = self.ballots.get(index) else { return String::new() };
-        let option = ballot.option.and_then(|option| self.options.get(option));
-        let option = option.map_or("abstains", String::as_str);
+        let choice = match ballot.option.and_then(|option| self.options.get(option)) {
+            Some(option) => option.as_str(),
+            None => "abstains",
+        };
+
         match ballot.reason.as_str() {
-            "" => option.to_owned(),
-            reason => format!("{option}: {reason}"),
+            "" => choice.to_owned(),
+            reason => format!("{choice}: {reason}"),
         }
     }
 
@@ -199,23 +222,38 @@ impl Protocol for Vote {
 }
 
 impl Vote {
+    /// Returns the index of the option with the text `choice`.
+    fn index_of(&self, choice: &str) -> Result<usize, InvalidOption> {
+        self.options
+            .iter()
+            .position(|option| option == choice)
+            .ok_or_else(|| InvalidOption::InvalidChoice { choices: self.options.clone() })
+    }
+
     fn voter_count(&self) -> u64 {
         self.counted_ballots().count() as u64
     }
 
     /// Returns the ballot of each voter; `None` without a response.
     fn counted_ballots(&self) -> impl Iterator<Item = Option<&VoteBallot>> {
-        let ballots = self.ballots.iter().enumerate();
-        ballots.filter(|(index, _)| !self.is_adviser(*index)).map(|(_, ballot)| ballot.as_ref())
+        self.ballots
+            .iter()
+            .enumerate()
+            .filter(|(index, _)| !self.is_adviser(*index))
+            .map(|(_, ballot)| ballot.as_ref())
     }
 
     /// Returns the number of ballots for each option.
     fn counts(&self) -> Vec<u64> {
-        let count_for = |option| {
-            let is_for_option = |ballot: &&VoteBallot| ballot.option == Some(option);
-            self.counted_ballots().flatten().filter(is_for_option).count() as u64
-        };
-        (0..self.options.len()).map(count_for).collect()
+        let mut counts = vec![0_u64; self.options.len()];
+        for ballot in self.counted_ballots().flatten() {
+            if let Some(option) = ballot.option
+                && let Some(count) = counts.get_mut(option)
+            {
+                *count += 1;
+            }
+        }
+        counts
     }
 
     /// Returns the number of ballots required to win.
@@ -236,46 +274,61 @@ impl Vote {
         if top_count < self.required_ballots() {
             return None;
         }
+
         let first_leader = counts.iter().position(|count| *count == top_count)?;
         let is_sole_leader = counts.iter().filter(|count| **count == top_count).count() == 1;
-        (is_sole_leader || self.first_wins).then_some(first_leader)
+        if is_sole_leader || self.first_wins { Some(first_leader) } else { None }
     }
 
     /// Returns `true` if `pending` further ballots cannot change the winner.
     fn is_decided(&self, pending: usize) -> bool {
         let counts = self.counts();
         let pending = pending as u64;
+
         let Some(winner) = self.winner(&counts) else {
+            // There will be no winner if no option can reach the required number any more.
             return counts.iter().all(|count| count + pending < self.required_ballots());
         };
         let Some(winner_count) = counts.get(winner).copied() else { return false };
-        let stays_below = |(option, count): (usize, &u64)| {
+
+        // The winner must stay ahead even if all pending ballots go to a single rival.
+        for (rival, count) in counts.iter().enumerate() {
             let best_case = count + pending;
-            option == winner
-                || best_case < winner_count
-                || best_case == winner_count && self.first_wins && winner < option
-        };
-        counts.iter().enumerate().all(stays_below)
+            let loses_tie = self.first_wins && winner < rival;
+            let stays_behind = best_case < winner_count || (best_case == winner_count && loses_tie);
+            if rival != winner && !stays_behind {
+                return false;
+            }
+        }
+        true
+    }
+
+    /// Sorts the voters that did not vote for the option `leader` by what they did instead.
+    fn non_supporters(&self, leader: Option<usize>) -> NonSupporters<'_> {
+        let mut voters = NonSupporters::default();
+        for (index, (agent, ballot)) in self.agents.iter().zip(&self.ballots).enumerate() {
+            if self.is_adviser(index) {
+                continue;
+            }
+
+            match ballot {
+                None => voters.absent.push(agent),
+                Some(ballot) if ballot.option.is_none() => voters.abstained.push(agent),
+                Some(ballot) if ballot.option != leader => voters.dissent.push(agent),
+                Some(_) => {}
+            }
+        }
+        voters
     }
 
     fn finish(&self) -> RunResult {
         let counts = self.counts();
         let winner = self.winner(&counts).and_then(|winner| self.options.get(winner));
         let top_count = counts.iter().max().copied().unwrap_or_default();
-        let agents_where = |predicate: &dyn Fn(Option<&VoteBallot>) -> bool| -> Vec<&Name> {
-            let voters = self.agents.iter().zip(&self.ballots).enumerate();
-            let matches = voters.filter(|(index, (_, ballot))| {
-                !self.is_adviser(*index) && predicate(ballot.as_ref())
-            });
-            matches.map(|(_, (agent, _))| agent).collect()
-        };
         let leader = counts.iter().position(|count| *count == top_count);
-        let absent = agents_where(&|ballot| ballot.is_none());
-        let abstained =
-            agents_where(&|ballot| ballot.is_some_and(|ballot| ballot.option.is_none()));
-        let dissent = agents_where(&|ballot| {
-            ballot.and_then(|ballot| ballot.option).is_some_and(|option| Some(option) != leader)
-        });
+        let NonSupporters { dissent, abstained, absent } = self.non_supporters(leader);
+
+        let needed = self.required_ballots();
         let eligible = self.voter_count();
         let summary = match winner {
             Some(winner) if eligible == 1 => winner.clone(),
@@ -286,21 +339,23 @@ impl Vote {
                 abstained.len(),
                 absent.len()
             ),
-            None if top_count >= self.required_ballots() => {
-                format!("a tie at {top_count} of {eligible} votes")
-            }
-            None => {
-                format!(
-                    "no option has the required {} of {eligible} votes",
-                    self.required_ballots()
-                )
-            }
+            None if top_count >= needed => format!("a tie at {top_count} of {eligible} votes"),
+            None => format!("no option has the required {needed} of {eligible} votes"),
         };
-        let counts: serde_json::Map<_, _> =
-            self.options.iter().cloned().zip(counts.iter().map(|&count| count.into())).collect();
+
+        let mut counts_by_option = serde_json::Map::new();
+        for (option, count) in self.options.iter().zip(counts) {
+            counts_by_option.insert(option.clone(), count.into());
+        }
+
         let result = json!({
-            "winner": winner, "counts": counts, "needed": self.required_ballots(), "eligible": eligible,
-            "dissent": dissent, "abstained": abstained, "absent": absent,
+            "winner": winner,
+            "counts": counts_by_option,
+            "needed": needed,
+            "eligible": eligible,
+            "dissent": dissent,
+            "abstained": abstained,
+            "absent": absent,
         });
         RunResult { settled: winner.is_some(), summary, result }
     }

@@ -1,4 +1,9 @@
 //! Weighted vote: each response counts by the weight and the confidence of the participant.
+//!
+//! In a single round, each participant states how much it approves of the subject, and how sure it
+//! is. Participants with a good record in earlier sessions weigh more. If people take part, the
+//! others are *advisers* without any weight. All arithmetic is in integers, so that every node
+//! reaches the same result.
 
 use covey_types::ids::Name;
 use serde::{Deserialize, Serialize};
@@ -20,7 +25,9 @@ use crate::sessions::{
 /// sessions at the start, and then fixed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(in crate::sessions) struct Weighted {
+    /// Support that is required for approval, in percent of the maximum.
     threshold: u64,
+    /// Whether the vote ends as soon as the result is certain.
     early: bool,
     voters: Vec<WeightedVoter>,
 }
@@ -57,6 +64,11 @@ const fn default_confidence() -> u64 {
     100
 }
 
+/// Support per unit of weight for 100 % approval with 100 % confidence.
+const FULL_SUPPORT: u64 = 100 * 100;
+/// Approval in percent that is neither for nor against.
+const NEUTRAL: u64 = 50;
+
 /// Verdicts by minimum support, in percent of the total weight.
 const VERDICT_BANDS: [(u64, &str); 3] = [(70, "strong approve"), (50, "approve"), (30, "neutral")];
 
@@ -91,13 +103,14 @@ impl Protocol for Weighted {
 
     fn begin(options: &SessionOptions, table: &ParticipantTable<'_>) -> Result<Self, SessionError> {
         let advisers = table.advisers();
-        let voter = |(index, agent): (usize, &Name)| WeightedVoter {
-            agent: agent.clone(),
-            weight: if advisers.contains(&index) { 0 } else { weight_of(agent, options, table) },
-            ballot: None,
-        };
-        let mut voters: Vec<WeightedVoter> = table.agents.iter().enumerate().map(voter).collect();
+        let mut voters = Vec::new();
+        for (index, agent) in table.agents.iter().enumerate() {
+            let is_adviser = advisers.contains(&index);
+            let weight = if is_adviser { 0 } else { weight_of(agent, options, table) };
+            voters.push(WeightedVoter { agent: agent.clone(), weight, ballot: None });
+        }
         cap_greatest_weight(&mut voters);
+
         Ok(Self {
             threshold: options.number("threshold").unwrap_or(60),
             early: options.text("early") == "yes",
@@ -116,21 +129,11 @@ impl Protocol for Weighted {
 
     fn accept_answer(&mut self, index: usize, answer: &str) -> Result<(), InvalidOption> {
         let WeightedAnswer { vote, confidence, reason } = parse_answer(answer)?;
-        let vote = match &vote {
-            Value::Number(number) => number.as_u64().ok_or(InvalidOption::NotInteger)?,
-            Value::String(answer) => match answer.as_str() {
-                "approve" => 100,
-                "neutral" => 50,
-                "reject" => 0,
-                _ => return Err(unknown_vote()),
-            },
-            Value::Null | Value::Bool(_) | Value::Array(_) | Value::Object(_) => {
-                return Err(unknown_vote());
-            }
-        };
+        let vote = parse_vote(&vote)?;
         if vote > 100 || confidence > 100 {
             return Err(InvalidOption::OutOfRange { min: 0, max: 100 });
         }
+
         if let Some(voter) = self.voters.get_mut(index) {
             voter.ballot = Some(WeightedBallot { vote, confidence, reason });
         }
@@ -138,19 +141,25 @@ impl Protocol for Weighted {
     }
 
     fn next(&mut self, awaited: &[usize]) -> RunStep {
-        let decided = awaited.is_empty() || self.early && self.is_decided(awaited);
+        let decided = awaited.is_empty() || (self.early && self.is_decided(awaited));
         if decided { RunStep::End(self.finish()) } else { RunStep::Wait }
     }
 
     fn tally(&self) -> RunTally {
-        let row = |label: &str, amount| TallyRow { label: label.to_owned(), amount, max: 1_000 };
-        let answered_weight = self.voters.iter().filter(|voter| voter.ballot.is_some());
-        let answered_weight = answered_weight.map(|voter| voter.weight).sum::<u64>() * 1_000;
+        let answered_weight: u64 = self
+            .voters
+            .iter()
+            .filter(|voter| voter.ballot.is_some())
+            .map(|voter| voter.weight)
+            .sum();
+        let answered = answered_weight * 1_000 / self.total_weight().max(1);
+        let support = self.support() * 1_000 / self.maximum_support().max(1);
+
         RunTally {
             unit: "‰ of all weight".to_owned(),
             rows: vec![
-                row("support", self.support() * 1_000 / self.maximum_support().max(1)),
-                row("answered", answered_weight / self.total_weight().max(1)),
+                TallyRow { label: "support".to_owned(), amount: support, max: 1_000 },
+                TallyRow { label: "answered".to_owned(), amount: answered, max: 1_000 },
             ],
             threshold: Some(Threshold {
                 label: format!("{} % support", self.threshold),
@@ -161,13 +170,13 @@ impl Protocol for Weighted {
 
     fn participant_note(&self, index: usize) -> String {
         let Some(voter) = self.voters.get(index) else { return String::new() };
-        let weight = match voter.weight {
-            0 => "only advises".to_owned(),
-            weight => format!(
-                "counts for {} of the result",
-                percent(weight * 1_000 / self.total_weight())
-            ),
+        let weight = if voter.weight == 0 {
+            "only advises".to_owned()
+        } else {
+            let share = percent(voter.weight * 1_000 / self.total_weight());
+            format!("counts for {share} of the result")
         };
+
         let Some(ballot) = &voter.ballot else { return weight };
         let summary = format!("{} % for it, {} % sure; {weight}", ballot.vote, ballot.confidence);
         match ballot.reason.as_str() {
@@ -178,8 +187,12 @@ impl Protocol for Weighted {
 
     fn matches_result(&self, index: usize) -> Option<bool> {
         let ballot = self.voters.get(index)?.ballot.as_ref()?;
-        let is_approved = self.is_approved(self.support());
-        (ballot.vote != 50).then_some((ballot.vote > 50) == is_approved)
+        if ballot.vote == NEUTRAL {
+            return None;
+        }
+
+        let is_in_favour = ballot.vote > NEUTRAL;
+        Some(is_in_favour == self.is_approved(self.support()))
     }
 
     fn is_adviser(&self, index: usize) -> bool {
@@ -194,7 +207,7 @@ impl Weighted {
 
     /// Returns the maximum support: full approval by all participants, with full confidence.
     fn maximum_support(&self) -> u64 {
-        self.total_weight() * 10_000
+        self.total_weight() * FULL_SUPPORT
     }
 
     fn support(&self) -> u64 {
@@ -207,35 +220,51 @@ impl Weighted {
 
     /// Returns the verdict that `support` reaches.
     fn band(&self, support: u64) -> &'static str {
-        let is_reached =
-            |(percent, _): &&(u64, _)| support * 100 >= percent * self.maximum_support();
-        VERDICT_BANDS.iter().find(is_reached).map_or("reject", |(_, verdict)| verdict)
+        for (min_percent, verdict) in VERDICT_BANDS {
+            if support * 100 >= min_percent * self.maximum_support() {
+                return verdict;
+            }
+        }
+        "reject"
     }
 
     /// Returns `true` if no pending response can change the verdict. Responses can only add
     /// support.
     fn is_decided(&self, awaited: &[usize]) -> bool {
-        let weight = |index: &usize| self.voters.get(*index).map_or(0, |voter| voter.weight);
+        let awaited_weight: u64 = awaited
+            .iter()
+            .filter_map(|&index| self.voters.get(index))
+            .map(|voter| voter.weight)
+            .sum();
         let min_support = self.support();
-        let max_support = min_support + awaited.iter().map(weight).sum::<u64>() * 10_000;
+        let max_support = min_support + awaited_weight * FULL_SUPPORT;
+
         self.band(min_support) == self.band(max_support)
             && self.is_approved(min_support) == self.is_approved(max_support)
+    }
+
+    /// Returns the weighted mean of the confidence in thousandths; a missing response counts as 0.
+    fn confidence(&self) -> u64 {
+        let mut sum: u64 = 0;
+        for voter in &self.voters {
+            if let Some(ballot) = &voter.ballot {
+                sum += voter.weight * ballot.confidence;
+            }
+        }
+        sum * 10 / self.total_weight().max(1)
     }
 
     fn finish(&self) -> RunResult {
         let support = self.support();
         let settled = self.is_approved(support);
-        let band = self.band(support);
-        let weighted_confidences = self.voters.iter().filter_map(|voter| {
-            voter.ballot.as_ref().map(|ballot| voter.weight * ballot.confidence)
-        });
-        let confidence = weighted_confidences.sum::<u64>() * 10 / self.total_weight().max(1);
         let thousandths = support * 1_000 / self.maximum_support().max(1);
+
         let weights: serde_json::Map<_, _> = self
             .voters
             .iter()
             .map(|voter| (voter.agent.to_string(), voter.weight.into()))
             .collect();
+
         RunResult {
             settled,
             summary: format!(
@@ -245,8 +274,10 @@ impl Weighted {
                 self.threshold
             ),
             result: json!({
-                "decision": band, "support_permille": thousandths,
-                "confidence_permille": confidence, "threshold_percent": self.threshold,
+                "decision": self.band(support),
+                "support_permille": thousandths,
+                "confidence_permille": self.confidence(),
+                "threshold_percent": self.threshold,
                 "weights_permille": weights,
             }),
         }
@@ -291,12 +322,19 @@ fn weight_for_score(score: u64) -> u64 {
 /// Returns the greatest y with y^10 ≤ x^7, all in thousandths up to 1,000. Integer arithmetic
 /// yields the same result on every node.
 fn power_seven_tenths(x: u64) -> u64 {
+    // In thousandths, (y / 1000)^10 ≤ (x / 1000)^7 becomes y^10 ≤ x^7 · 10^9.
     let target = u128::from(x).pow(7) * 10_u128.pow(9);
+
+    // Binary search, in which `low` always satisfies the inequality.
     let mut low = 0_u64;
     let mut high = 1_000_u64;
     while low < high {
         let middle = (low + high).div_ceil(2);
-        if u128::from(middle).pow(10) <= target { low = middle } else { high = middle - 1 }
+        if u128::from(middle).pow(10) <= target {
+            low = middle;
+        } else {
+            high = middle - 1;
+        }
     }
     low
 }
@@ -306,9 +344,24 @@ fn power_seven_tenths(x: u64) -> u64 {
 fn cap_greatest_weight(voters: &mut [WeightedVoter]) {
     let total: u64 = voters.iter().map(|voter| voter.weight).sum();
     let Some(greatest) = voters.iter_mut().max_by_key(|voter| voter.weight) else { return };
+
     let others = total - greatest.weight;
     if others > 0 && greatest.weight > others {
         greatest.weight = others;
+    }
+}
+
+/// Returns the approval in percent, which a participant gives as a number or as a word.
+fn parse_vote(vote: &Value) -> Result<u64, InvalidOption> {
+    if let Value::Number(number) = vote {
+        return number.as_u64().ok_or(InvalidOption::NotInteger);
+    }
+
+    match vote.as_str() {
+        Some("approve") => Ok(100),
+        Some("neutral") => Ok(NEUTRAL),
+        Some("reject") => Ok(0),
+        _ => Err(unknown_vote()),
     }
 }
 

@@ -21,31 +21,59 @@ pub(super) const ABOUT: &str = "Picks the lowest ask for the expected duration, 
 
 #[derive(Debug, Default)]
 pub(super) struct Chooser {
-    /// Agents with a measured speed, ranked by the price of one more task, then by last choice.
-    asks: RankedSlots<(Cost, u64)>,
-    /// Agents without a measured speed, ranked by tasks in flight, then by the node's price per
-    /// second, then by last choice. Each gets one task before any other agent, and no second one
-    /// until that task ends.
-    unmeasured: RankedSlots<(u32, u32, u64)>,
+    /// Agents with a measured speed.
+    asks: RankedSlots<AskRank>,
+    /// Agents without a measured speed. Each gets one task before any other agent, and no second
+    /// task until the first has ended.
+    unmeasured: RankedSlots<UnmeasuredRank>,
     /// Node of each slot.
     nodes: Vec<Option<NodeId>>,
 }
 
+/// Rank of an agent with a measured speed. The fields are compared in order, and the lowest wins.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct AskRank {
+    /// Price of one more task.
+    task_price: Cost,
+    /// Number of the agent's last choice, so that equal agents take turns.
+    turn: u64,
+}
+
+/// Rank of an agent whose price per task is unknown, because its speed has not been measured.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct UnmeasuredRank {
+    in_flight: u32,
+    price_per_second: u32,
+    turn: u64,
+}
+
 impl TaskStrategy for Chooser {
-    fn offer(&mut self, slot: PoolSlot, CandidateState { worker, turn, .. }: CandidateState<'_>) {
-        let Some(bid) = worker.bid else { return self.withdraw(slot) };
+    fn offer(&mut self, slot: PoolSlot, candidate: CandidateState<'_>) {
+        let CandidateState { worker, turn, .. } = candidate;
+        let Some(bid) = worker.bid else {
+            // The agent's node accepts no work by auction.
+            self.withdraw(slot);
+            return;
+        };
+
         if self.nodes.len() <= slot.0 {
             self.nodes.resize(slot.0 + 1, None);
         }
         if let Some(node) = self.nodes.get_mut(slot.0) {
             *node = Some(bid.node);
         }
+
         if let Some(task_price) = worker.task_price() {
             self.unmeasured.remove(slot);
-            self.asks.set(slot, (task_price, turn));
+            self.asks.set(slot, AskRank { task_price, turn });
         } else {
+            let rank = UnmeasuredRank {
+                in_flight: worker.in_flight,
+                price_per_second: bid.ask.get(),
+                turn,
+            };
             self.asks.remove(slot);
-            self.unmeasured.set(slot, (worker.in_flight, bid.ask.get(), turn));
+            self.unmeasured.set(slot, rank);
         }
     }
 
@@ -55,19 +83,28 @@ impl TaskStrategy for Chooser {
     }
 
     fn choose(&mut self, _random: &mut RandomSource) -> Option<PoolSlot> {
-        let cheapest_slot = self.asks.first().map(|(_, slot)| slot);
-        self.idle_unmeasured_agent().or(cheapest_slot).or_else(|| self.unmeasured.first().map(|(_, slot)| slot))
+        if let Some(slot) = self.idle_unmeasured_agent() {
+            return Some(slot);
+        }
+        if let Some((_, cheapest)) = self.asks.first() {
+            return Some(cheapest);
+        }
+
+        // An unpaid task needs no price, so it does not have to wait for a measurement.
+        self.unmeasured.first().map(|(_, slot)| slot)
     }
 
     fn award(&mut self, max_price: Credits) -> Award {
         if let Some(slot) = self.idle_unmeasured_agent() {
             return Award::Won { slot, price: self.second_price(slot).min(max_price) };
         }
-        let Some(((lowest_ask, _), slot)) = self.asks.first() else { return Award::NoBids };
-        let lowest_price = lowest_ask.rounded_up();
+
+        let Some((lowest, slot)) = self.asks.first() else { return Award::NoBids };
+        let lowest_price = lowest.task_price.rounded_up();
         if lowest_price > max_price {
             return Award::TooExpensive { lowest_ask: lowest_price };
         }
+
         Award::Won { slot, price: self.second_price(slot).min(max_price) }
     }
 }
@@ -75,14 +112,21 @@ impl TaskStrategy for Chooser {
 impl Chooser {
     /// Returns an idle agent without a measured speed.
     fn idle_unmeasured_agent(&self) -> Option<PoolSlot> {
-        self.unmeasured.first().filter(|((in_flight, ..), _)| *in_flight == 0).map(|(_, slot)| slot)
+        let (rank, slot) = self.unmeasured.first()?;
+        if rank.in_flight == 0 { Some(slot) } else { None }
     }
 
-    /// Returns the lowest measured ask of a node other than that of `winner`.
+    /// Returns the lowest measured ask of any node but the winner's; `Credits::MAX` if no other
+    /// node bids.
     fn second_price(&self, winner: PoolSlot) -> Credits {
-        let node = self.node(winner);
-        let runner_up = self.asks.iter().find(|(_, slot)| self.node(*slot) != node);
-        runner_up.map_or(Credits::MAX, |((ask, _), _)| ask.rounded_up())
+        let winning_node = self.node(winner);
+        for (rank, slot) in self.asks.iter() {
+            if self.node(slot) != winning_node {
+                return rank.task_price.rounded_up();
+            }
+        }
+
+        Credits::MAX
     }
 
     fn node(&self, slot: PoolSlot) -> Option<NodeId> {

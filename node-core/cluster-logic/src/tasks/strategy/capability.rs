@@ -1,4 +1,6 @@
 //! Strategy that selects the agent with the fewest other capabilities.
+//!
+//! Preferring specialists keeps versatile agents free for the tasks that only they can do.
 
 use super::{super::ranked::RankedSlots, CandidateState, PoolSlot, RandomSource, TaskStrategy};
 
@@ -7,13 +9,26 @@ pub(super) const ABOUT: &str =
 
 #[derive(Debug, Default)]
 pub(super) struct Chooser {
-    /// Agents ranked by their number of other capabilities, then tasks in flight, then last choice.
-    order: RankedSlots<(u32, u32, u64)>,
+    order: RankedSlots<Rank>,
+}
+
+/// Rank of an agent. The fields are compared in order, and the lowest rank gets the task.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    extra_capabilities: u32,
+    in_flight: u32,
+    /// Number of the agent's last choice, so that equal agents take turns.
+    turn: u64,
 }
 
 impl TaskStrategy for Chooser {
-    fn offer(&mut self, slot: PoolSlot, CandidateState { worker, turn, .. }: CandidateState<'_>) {
-        self.order.set(slot, (worker.extra_capabilities, worker.in_flight, turn));
+    fn offer(&mut self, slot: PoolSlot, candidate: CandidateState<'_>) {
+        let rank = Rank {
+            extra_capabilities: candidate.worker.extra_capabilities,
+            in_flight: candidate.worker.in_flight,
+            turn: candidate.turn,
+        };
+        self.order.set(slot, rank);
     }
 
     fn withdraw(&mut self, slot: PoolSlot) {

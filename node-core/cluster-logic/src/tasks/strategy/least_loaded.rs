@@ -1,4 +1,7 @@
 //! Strategy that selects the agent with the least load.
+//!
+//! The load is a weighted sum of the agent's tasks in flight and of the CPU and memory usage of its
+//! node. It needs no measured durations, and is the default for jobs.
 
 use super::{super::ranked::RankedSlots, CandidateState, PoolSlot, RandomSource, TaskStrategy};
 
@@ -20,11 +23,15 @@ pub(super) struct Chooser {
 }
 
 impl TaskStrategy for Chooser {
-    fn offer(&mut self, slot: PoolSlot, CandidateState { worker, turn, .. }: CandidateState<'_>) {
+    fn offer(&mut self, slot: PoolSlot, candidate: CandidateState<'_>) {
+        let CandidateState { worker, turn, .. } = candidate;
+
+        // A node whose load is unknown counts as idle.
         let node_load = worker.node_load.unwrap_or_default();
         let load = u64::from(worker.in_flight) * TASK_WEIGHT
             + u64::from(node_load.cpu_percent) * CPU_PERCENT_WEIGHT
             + u64::from(node_load.memory_percent) * MEMORY_PERCENT_WEIGHT;
+
         self.order.set(slot, (load, turn));
     }
 

@@ -11,8 +11,7 @@ pub(super) const ABOUT: &str =
 
 #[derive(Debug, Default)]
 pub(super) struct Chooser {
-    /// Agents ranked by pass, then by last choice. Agents whose first task has not ended come last.
-    order: RankedSlots<(bool, u64, u64)>,
+    order: RankedSlots<Rank>,
     /// Measured latencies in microseconds.
     latencies: RankedSlots<u64>,
     /// Pass of each agent in microseconds of work; kept while the agent takes no tasks.
@@ -22,24 +21,37 @@ pub(super) struct Chooser {
     global_pass: u64,
 }
 
+/// Rank of an agent. The fields are compared in order, and the lowest rank gets the task.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    /// Whether the agent waits behind all measured agents, because its first task has not ended.
+    is_ranked_last: bool,
+    pass: u64,
+    /// Number of the agent's last choice, so that equal agents take turns.
+    turn: u64,
+}
+
 impl TaskStrategy for Chooser {
-    fn offer(&mut self, slot: PoolSlot, CandidateState { worker, turn, .. }: CandidateState<'_>) {
+    fn offer(&mut self, slot: PoolSlot, candidate: CandidateState<'_>) {
+        let CandidateState { worker, turn, .. } = candidate;
         match worker.latency_us {
             Some(latency) => self.latencies.set(slot, latency.max(1)),
             None => self.latencies.remove(slot),
         }
-        let is_on_first_task = worker.latency_us.is_none() && worker.in_flight > 0;
-        let is_ranked_last = is_on_first_task && !self.latencies.is_empty();
+
         if self.passes.len() <= slot.0 {
             self.passes.resize(slot.0 + 1, 0);
         }
-        let is_new = self.order.rank(slot).is_none();
-        if let Some(pass) = self.passes.get_mut(slot.0) {
-            if is_new {
-                *pass = self.global_pass.max(*pass);
-            }
-            self.order.set(slot, (is_ranked_last, *pass, turn));
+        let Some(pass) = self.passes.get_mut(slot.0) else { return };
+
+        // An agent that joins or returns does not catch up on the tasks that it has missed.
+        if self.order.rank(slot).is_none() {
+            *pass = self.global_pass.max(*pass);
         }
+
+        let is_on_first_task = worker.latency_us.is_none() && worker.in_flight > 0;
+        let is_ranked_last = is_on_first_task && !self.latencies.is_empty();
+        self.order.set(slot, Rank { is_ranked_last, pass: *pass, turn });
     }
 
     fn withdraw(&mut self, slot: PoolSlot) {
@@ -48,13 +60,18 @@ impl TaskStrategy for Chooser {
     }
 
     fn choose(&mut self, _random: &mut RandomSource) -> Option<PoolSlot> {
-        let ((_, pass, _), slot) = self.order.first()?;
+        let (Rank { pass, .. }, slot) = self.order.first()?;
         self.global_pass = self.global_pass.max(pass);
+
+        // An agent without a measurement is assumed to be as slow as the slowest agent.
         let max_latency = self.latencies.last().map_or(1, |(latency, _)| latency);
         let stride = self.latencies.rank(slot).unwrap_or(max_latency);
+
+        // The new pass enters the order when the pool offers the agent again after this choice.
         if let Some(next_pass) = self.passes.get_mut(slot.0) {
             *next_pass = pass.saturating_add(stride);
         }
+
         Some(slot)
     }
 }

@@ -18,13 +18,30 @@ const UNMEASURED_COST: u64 = u64::MAX / (1 << 24);
 pub(super) struct Chooser {
     /// Available agents, unordered.
     available: Vec<PoolSlot>,
-    /// Index in `available` and rank of each slot; `None` if the agent is not available.
-    entries: Vec<Option<(usize, LoadRank)>>,
+    /// Entry of each slot; `None` if the agent is not available.
+    entries: Vec<Option<Entry>>,
+    /// Agents that have not been drawn since the last shuffle, including withdrawn agents.
     deck: Vec<PoolSlot>,
 }
 
-/// Cost of one more task, then number of assigned tasks, then last choice.
-type LoadRank = (u64, u64, u64);
+/// Position and rank of an available agent.
+#[derive(Clone, Copy, Debug)]
+struct Entry {
+    /// Index in `Chooser::available`, so that the agent can be removed without a search.
+    index: usize,
+    rank: LoadRank,
+}
+
+/// Rank of an agent. The fields are compared in order, and the lower rank gets the task.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct LoadRank {
+    /// Expected time until one more task is done, in microseconds.
+    cost: u64,
+    /// Number of tasks that the agent has had.
+    assigned: u64,
+    /// Number of the agent's last choice, so that equal agents take turns.
+    turn: u64,
+}
 
 impl TaskStrategy for Chooser {
     fn offer(&mut self, slot: PoolSlot, candidate: CandidateState<'_>) {
@@ -32,47 +49,62 @@ impl TaskStrategy for Chooser {
         let in_flight = u64::from(worker.in_flight);
         let cost = match worker.latency_us {
             Some(latency) => latency.saturating_mul(in_flight + 1),
+            // A new agent wins its first comparison, so that it gets measured.
             None if in_flight == 0 => 0,
             None => UNMEASURED_COST.saturating_add(in_flight),
         };
-        let rank = (cost, assigned, turn);
+        let rank = LoadRank { cost, assigned, turn };
+
         if self.entries.len() <= slot.0 {
             self.entries.resize(slot.0 + 1, None);
         }
-        match self.entries.get_mut(slot.0) {
-            Some(Some((_, stored_rank))) => *stored_rank = rank,
-            Some(vacant_entry) => {
-                *vacant_entry = Some((self.available.len(), rank));
-                self.available.push(slot);
-            }
-            None => {}
+        let Some(entry) = self.entries.get_mut(slot.0) else { return };
+
+        if let Some(existing) = entry {
+            existing.rank = rank;
+        } else {
+            *entry = Some(Entry { index: self.available.len(), rank });
+            self.available.push(slot);
         }
     }
 
     fn withdraw(&mut self, slot: PoolSlot) {
-        let Some((index, _)) = self.entries.get_mut(slot.0).and_then(Option::take) else { return };
-        self.available.swap_remove(index);
-        if let Some(moved_slot) = self.available.get(index).copied()
-            && let Some(Some((moved_index, _))) = self.entries.get_mut(moved_slot.0)
+        let Some(removed) = self.entries.get_mut(slot.0).and_then(Option::take) else { return };
+        self.available.swap_remove(removed.index);
+
+        // `swap_remove` has moved the last agent into the gap, so that agent has a new index.
+        if let Some(moved_slot) = self.available.get(removed.index)
+            && let Some(Some(moved)) = self.entries.get_mut(moved_slot.0)
         {
-            *moved_index = index;
+            moved.index = removed.index;
         }
     }
 
     fn choose(&mut self, random: &mut RandomSource) -> Option<PoolSlot> {
         let first = self.draw_available(random)?;
         let second = self.draw_other(first, random).unwrap_or(first);
-        let rank = |slot: PoolSlot| self.entries.get(slot.0).copied().flatten().map(|(_, rank)| rank);
-        Some(if rank(second) < rank(first) { second } else { first })
+
+        if self.rank(second) < self.rank(first) { Some(second) } else { Some(first) }
     }
 }
 
 impl Chooser {
+    /// Returns the rank of an agent; `None` if the agent is not available.
+    fn rank(&self, slot: PoolSlot) -> Option<LoadRank> {
+        let entry = self.entries.get(slot.0)?.as_ref()?;
+        Some(entry.rank)
+    }
+
     /// Draws the next candidate other than `excluded_slot`.
-    fn draw_other(&mut self, excluded_slot: PoolSlot, random: &mut RandomSource) -> Option<PoolSlot> {
+    fn draw_other(
+        &mut self,
+        excluded_slot: PoolSlot,
+        random: &mut RandomSource,
+    ) -> Option<PoolSlot> {
         if self.available.len() < 2 {
             return None;
         }
+
         // The first card of a new deck may equal the last card of the previous deck.
         let drawn_slot = self.draw_available(random)?;
         if drawn_slot == excluded_slot { self.draw_available(random) } else { Some(drawn_slot) }
@@ -83,17 +115,26 @@ impl Chooser {
         if self.available.is_empty() {
             return None;
         }
+
         loop {
+            // Agents that were withdrawn since the last shuffle are skipped.
             while let Some(slot) = self.deck.pop() {
-                if self.entries.get(slot.0).is_some_and(Option::is_some) {
+                if self.rank(slot).is_some() {
                     return Some(slot);
                 }
             }
-            self.deck.clone_from(&self.available);
-            // Fisher–Yates shuffle, as in Knuth, volume 2, section 3.4.2, algorithm P.
-            for last in (1..self.deck.len()).rev() {
-                self.deck.swap(last, random.below(last + 1));
-            }
+
+            self.refill_deck(random);
+        }
+    }
+
+    /// Fills the deck with all available agents, in random order.
+    fn refill_deck(&mut self, random: &mut RandomSource) {
+        self.deck.clone_from(&self.available);
+
+        // Fisher–Yates shuffle, as in Knuth, volume 2, section 3.4.2, algorithm P.
+        for last in (1..self.deck.len()).rev() {
+            self.deck.swap(last, random.below(last + 1));
         }
     }
 }

@@ -11,12 +11,13 @@ use super::{CandidateState, PoolSlot, RandomSource, TaskStrategy};
 
 pub(super) const ABOUT: &str = "Picks each agent in turn, by name.";
 
-/// Stores the last name instead of an index: no agent is skipped when others join or leave, and
-/// every balancer continues from the same name.
+/// Remembers the last name instead of an index, so that no agent is skipped when others join or
+/// leave.
 #[derive(Debug, Default)]
 pub(super) struct Chooser {
     slots_by_name: BTreeMap<Name, PoolSlot>,
     names: BTreeMap<PoolSlot, Name>,
+    /// Agent that was chosen last.
     last: Option<Name>,
 }
 
@@ -35,8 +36,13 @@ impl TaskStrategy for Chooser {
     }
 
     fn choose(&mut self, _random: &mut RandomSource) -> Option<PoolSlot> {
-        let lower_bound = self.last.as_ref().map_or(Unbounded, Excluded);
+        let lower_bound = match &self.last {
+            Some(last) => Excluded(last),
+            None => Unbounded,
+        };
         let next = self.slots_by_name.range::<Name, _>((lower_bound, Unbounded)).next();
+
+        // After the last name, the round begins again with the first.
         let (name, slot) = next.or_else(|| self.slots_by_name.first_key_value())?;
         self.last = Some(name.clone());
         Some(*slot)

@@ -1,4 +1,8 @@
 //! Dutch auction: the price falls until a bidder accepts.
+//!
+//! The current price is computed from the Raft clock, so a price step needs no log entry. The first
+//! bidder to accept pays at once and ends the auction. No credits are therefore on hold while the
+//! auction is open, and there is never anything to refund.
 
 use covey_types::{account::Account, credits::Credits};
 use serde::{Deserialize, Serialize};
@@ -42,16 +46,26 @@ impl Dutch {
         clock.saturating_sub(self.opened).checked_div(self.interval).unwrap_or_default()
     }
 
+    /// Returns the price at which the descent stops. A lot costs at least one credit.
+    fn lowest_price(&self) -> Credits {
+        self.floor.max(Credits::ONE)
+    }
+
     fn price(&self, clock: u64) -> Credits {
-        let reduction = Credits::new(self.step.get().saturating_mul(self.elapsed_steps(clock)));
-        self.start.saturating_sub(reduction.unwrap_or(Credits::MAX)).max(self.floor).max(Credits::ONE)
+        let steps = self.elapsed_steps(clock);
+        let reduction = Credits::new(self.step.get().saturating_mul(steps)).unwrap_or(Credits::MAX);
+        self.start.saturating_sub(reduction).max(self.lowest_price())
     }
 
     /// Returns the time until the next decrease in nanoseconds; `None` at the minimum price.
     fn next_decrease(&self, clock: u64) -> Option<u64> {
-        let is_at_floor = self.price(clock) <= self.floor.max(Credits::ONE);
-        let next_step_offset = self.elapsed_steps(clock).saturating_add(1).saturating_mul(self.interval);
-        (!is_at_floor).then(|| self.opened.saturating_add(next_step_offset).saturating_sub(clock))
+        if self.price(clock) <= self.lowest_price() {
+            return None;
+        }
+
+        let next_step = self.elapsed_steps(clock).saturating_add(1);
+        let next_step_at = self.opened.saturating_add(next_step.saturating_mul(self.interval));
+        Some(next_step_at.saturating_sub(clock))
     }
 }
 
@@ -71,6 +85,7 @@ impl Mechanism for Dutch {
                 max: start.get(),
             });
         }
+
         let step = options.credits("step");
         let interval = options.nanos("interval");
         Ok(Self { start, floor, step, interval, opened, closes, taken: None })
@@ -83,12 +98,15 @@ impl Mechanism for Dutch {
         offer: &AuctionOffer,
     ) -> Result<(OfferTaken, Option<AuctionOutcome>), AuctionError> {
         let AuctionOffer::Accept(max) = offer else { return Err(KIND.wrong_offer_error(offer)) };
+
         let price = self.price(ledger.clock());
         if *max < price {
             return Err(AuctionError::PriceAbove { price });
         }
+
         let hold = ledger.hold(bidder, price)?;
         self.taken = Some((bidder.clone(), price, ledger.clock()));
+
         let mut outcome = AuctionOutcome::default();
         ledger.sell(&mut outcome, hold, price, price);
         Ok((OfferTaken::Won { price }, Some(outcome)))
@@ -103,6 +121,7 @@ impl Mechanism for Dutch {
     }
 
     fn end_phase(&mut self, _ledger: &mut AuctionLedger<'_>) -> Option<AuctionOutcome> {
+        // The deadline was reached without a buyer.
         Some(AuctionOutcome::default())
     }
 
@@ -119,24 +138,29 @@ impl Mechanism for Dutch {
     }
 
     fn view(&self, clock: u64) -> AuctionBidsView {
-        let row = |(bidder, amount, at): &(Account, Credits, u64)| BidRow {
+        let winning_bid = self.taken.as_ref().map(|(winner, price, sold_at)| BidRow {
             position: 1,
-            bidder: bidder.clone(),
-            amount: Some(*amount),
-            after_ms: at.saturating_sub(self.opened) / 1_000_000,
+            bidder: winner.clone(),
+            amount: Some(*price),
+            after_ms: sold_at.saturating_sub(self.opened) / 1_000_000,
             state: BidState::Won,
-        };
+        });
+
         // The displayed price stops falling at the sale or at the deadline.
-        let clock = self.taken.as_ref().map_or(clock, |(_, _, at)| *at).min(self.closes);
+        let price_clock = match self.taken {
+            Some((_, _, sold_at)) => sold_at.min(self.closes),
+            None => clock.min(self.closes),
+        };
+
         AuctionBidsView::Descending {
             start: self.start,
-            floor: self.floor.max(Credits::ONE),
+            floor: self.lowest_price(),
             step: self.step,
             interval_ms: self.interval / 1_000_000,
             duration_ms: self.closes.saturating_sub(self.opened) / 1_000_000,
-            price: self.price(clock),
-            next_step_ms: self.next_decrease(clock).map(|nanos| nanos / 1_000_000),
-            winning_bid: self.taken.as_ref().map(row),
+            price: self.price(price_clock),
+            next_step_ms: self.next_decrease(price_clock).map(|nanos| nanos / 1_000_000),
+            winning_bid,
         }
     }
 }

@@ -1,4 +1,8 @@
 //! English auction: open, ascending bids.
+//!
+//! The credits of the leading bid are on *hold* in the ledger, so the winner can always pay. The
+//! hold is released as soon as a higher bid arrives. The auction ends at its deadline, which late
+//! bids can extend, or when a bid reaches the buy-now price.
 
 use std::collections::VecDeque;
 
@@ -34,12 +38,17 @@ pub(super) const KIND: AuctionKind = AuctionKind {
 /// State of an English auction.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct English {
+    /// Minimum of the first bid.
     reserve: Credits,
+    /// Minimum increase over the last bid.
     increment: Credits,
+    /// Price that wins at once; zero if there is none.
     buy_now: Credits,
-    /// Time that remains at least after each bid, in nanoseconds; zero turns extensions off.
+    /// Minimum time that remains after each bid, in nanoseconds; zero turns extensions off.
     extension: u64,
+    /// Raft clock at the opening, in nanoseconds.
     opened: u64,
+    /// Raft clock at the deadline, in nanoseconds.
     closes: u64,
     /// Number of times that a late bid moved the deadline.
     extended: u64,
@@ -65,28 +74,34 @@ impl English {
     const MAX_DISPLAYED_BIDS: usize = 200;
 
     fn minimum_bid(&self) -> Credits {
-        let raise = |last_bid: &EnglishBid| last_bid.amount.checked_add(self.increment).unwrap_or(Credits::MAX);
-        self.recent_bids.back().map_or(self.reserve.max(Credits::ONE), raise)
+        match self.recent_bids.back() {
+            Some(last_bid) => last_bid.amount.checked_add(self.increment).unwrap_or(Credits::MAX),
+            None => self.reserve.max(Credits::ONE),
+        }
     }
 
     /// Returns the state of the last bid.
     fn last_bid_state(&self) -> BidState {
-        match (self.hold, self.sold) {
-            (Some(_), _) => BidState::Leads,
-            (None, true) => BidState::Won,
-            (None, false) => BidState::Returned,
+        if self.hold.is_some() {
+            BidState::Leads
+        } else if self.sold {
+            BidState::Won
+        } else {
+            BidState::Returned
         }
     }
 
     fn add_bid(&mut self, bid: EnglishBid) {
-        self.bids = self.bids.saturating_add(1);
-        if self.recent_bids.len() == Self::MAX_DISPLAYED_BIDS {
-            self.recent_bids.pop_front();
-        }
+        // A late bid moves the deadline, so that the other bidders have time to respond.
         let extended_deadline = bid.at.saturating_add(self.extension);
         if self.extension > 0 && extended_deadline > self.closes {
             self.closes = extended_deadline;
             self.extended = self.extended.saturating_add(1);
+        }
+
+        self.bids = self.bids.saturating_add(1);
+        if self.recent_bids.len() == Self::MAX_DISPLAYED_BIDS {
+            self.recent_bids.pop_front();
         }
         self.recent_bids.push_back(bid);
     }
@@ -108,6 +123,7 @@ impl Mechanism for English {
                 max: Credits::MAX.get(),
             });
         }
+
         Ok(Self {
             reserve,
             increment: options.credits("increment").max(Credits::ONE),
@@ -129,20 +145,27 @@ impl Mechanism for English {
         bidder: &Account,
         offer: &AuctionOffer,
     ) -> Result<(OfferTaken, Option<AuctionOutcome>), AuctionError> {
-        let AuctionOffer::Bid(amount) = offer else { return Err(KIND.wrong_offer_error(offer)) };
+        let AuctionOffer::Bid(offered) = *offer else { return Err(KIND.wrong_offer_error(offer)) };
         if self.leader() == Some(bidder) {
             return Err(AuctionError::AlreadyLeading { account: bidder.clone() });
         }
-        if *amount < self.minimum_bid() {
-            return Err(AuctionError::TooLow { min: self.minimum_bid() });
+
+        let minimum_bid = self.minimum_bid();
+        if offered < minimum_bid {
+            return Err(AuctionError::TooLow { min: minimum_bid });
         }
-        let is_buy_now = !self.buy_now.is_zero() && *amount >= self.buy_now;
-        let amount = if is_buy_now { self.buy_now.max(self.minimum_bid()) } else { *amount };
+
+        // A bid above the buy-now price is lowered to that price, but not below the minimum bid.
+        let is_buy_now = !self.buy_now.is_zero() && offered >= self.buy_now;
+        let amount = if is_buy_now { self.buy_now.max(minimum_bid) } else { offered };
+
+        // The new hold comes first: if the bidder cannot pay, the previous bid must stand.
         let hold = ledger.hold(bidder, amount)?;
         if let Some(previous_hold) = self.hold.replace(hold) {
             ledger.release(previous_hold);
         }
         self.add_bid(EnglishBid { bidder: bidder.clone(), amount, at: ledger.clock() });
+
         if is_buy_now {
             return Ok((OfferTaken::Won { price: amount }, self.end_phase(ledger)));
         }
@@ -159,7 +182,9 @@ impl Mechanism for English {
 
     fn end_phase(&mut self, ledger: &mut AuctionLedger<'_>) -> Option<AuctionOutcome> {
         let mut outcome = AuctionOutcome::default();
-        if let (Some(hold), Some(winning_bid)) = (self.hold.take(), self.recent_bids.back()) {
+        if let Some(hold) = self.hold.take()
+            && let Some(winning_bid) = self.recent_bids.back()
+        {
             ledger.sell(&mut outcome, hold, winning_bid.amount, winning_bid.amount);
             self.sold = true;
         }
@@ -187,20 +212,25 @@ impl Mechanism for English {
     }
 
     fn view(&self, _clock: u64) -> AuctionBidsView {
-        let rows = (1..=self.bids).rev().zip(self.recent_bids.iter().rev());
-        let row = |(position, bid): (u64, &EnglishBid)| BidRow {
-            position,
-            bidder: bid.bidder.clone(),
-            amount: Some(bid.amount),
-            after_ms: bid.at.saturating_sub(self.opened) / 1_000_000,
-            state: if position == self.bids { self.last_bid_state() } else { BidState::Outbid },
-        };
+        // The rows run from the newest bid back, as far as the bids are kept.
+        let positions = (1..=self.bids).rev();
+        let mut rows = Vec::new();
+        for (position, bid) in positions.zip(self.recent_bids.iter().rev()) {
+            rows.push(BidRow {
+                position,
+                bidder: bid.bidder.clone(),
+                amount: Some(bid.amount),
+                after_ms: bid.at.saturating_sub(self.opened) / 1_000_000,
+                state: if position == self.bids { self.last_bid_state() } else { BidState::Outbid },
+            });
+        }
+
         AuctionBidsView::Ascending {
             reserve: self.reserve,
             increment: self.increment,
-            buy_now: (!self.buy_now.is_zero()).then_some(self.buy_now),
+            buy_now: if self.buy_now.is_zero() { None } else { Some(self.buy_now) },
             extended: self.extended,
-            rows: rows.map(row).collect(),
+            rows,
         }
     }
 }

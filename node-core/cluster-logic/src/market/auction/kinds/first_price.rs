@@ -1,4 +1,6 @@
 //! First-price auction with sealed bids.
+//!
+//! The bidding is implemented in `sealed.rs`. This file adds only the pricing rule.
 
 use covey_types::credits::Credits;
 use serde::{Deserialize, Serialize};

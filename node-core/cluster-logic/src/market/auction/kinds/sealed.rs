@@ -7,6 +7,7 @@
 //! bids. An unrevealed bid costs a tenth of the highest bid.
 
 use std::{
+    cmp::Reverse,
     collections::{BTreeMap, BTreeSet},
     marker::PhantomData,
 };
@@ -91,15 +92,17 @@ impl<P: Pricing> Mechanism for SealedBids<P> {
         bidder: &Account,
         offer: &AuctionOffer,
     ) -> Result<(OfferTaken, Option<AuctionOutcome>), AuctionError> {
+        let Self(sealed, _) = self;
         let response = match offer {
-            AuctionOffer::Commit(commitment) => self.0.commit(ledger, bidder, *commitment)?,
+            AuctionOffer::Commit(commitment) => sealed.commit(ledger, bidder, *commitment)?,
             AuctionOffer::Reveal { amount, nonce } => {
-                self.0.reveal(ledger, bidder, *amount, nonce)?
+                sealed.reveal(ledger, bidder, *amount, nonce)?
             }
             AuctionOffer::Bid(_) | AuctionOffer::Accept(_) => {
                 return Err(P::KIND.wrong_offer_error(offer));
             }
         };
+
         Ok((response, None))
     }
 
@@ -114,17 +117,22 @@ impl<P: Pricing> Mechanism for SealedBids<P> {
     /// Returns the deadline of the phase; zero once all bids are revealed, to end the phase at
     /// once.
     fn due(&self) -> u64 {
+        let Self(sealed, _) = self;
         let all_revealed =
-            self.0.revealing && !self.0.envelopes.iter().any(Envelope::is_unrevealed);
-        if all_revealed { 0 } else { self.0.closes }
+            sealed.revealing && !sealed.envelopes.iter().any(Envelope::is_unrevealed);
+        if all_revealed { 0 } else { sealed.closes }
     }
 
     fn end_phase(&mut self, ledger: &mut AuctionLedger<'_>) -> Option<AuctionOutcome> {
-        if self.0.revealing || self.0.envelopes.is_empty() {
-            return Some(self.0.settle(ledger, P::price));
+        let Self(sealed, _) = self;
+
+        // Without any bids there is nothing to reveal, so the auction ends with the commit phase.
+        if sealed.revealing || sealed.envelopes.is_empty() {
+            return Some(sealed.settle(ledger, P::price));
         }
-        self.0.revealing = true;
-        self.0.closes = ledger.clock().saturating_add(self.0.reveal);
+
+        sealed.revealing = true;
+        sealed.closes = ledger.clock().saturating_add(sealed.reveal);
         None
     }
 
@@ -138,6 +146,7 @@ impl<P: Pricing> Mechanism for SealedBids<P> {
                 envelope.seal = SealedCommitment::Returned;
             }
         }
+
         outcome
     }
 
@@ -150,25 +159,32 @@ impl<P: Pricing> Mechanism for SealedBids<P> {
     }
 
     fn unrevealed_commitment(&self, account: &Account) -> Option<[u8; 32]> {
-        let envelope = self.0.envelopes.get(*self.0.index_by_bidder.get(account)?)?;
-        envelope.is_unrevealed().then_some(envelope.commitment)
+        let Self(sealed, _) = self;
+        let index = *sealed.index_by_bidder.get(account)?;
+        let envelope = sealed.envelopes.get(index)?;
+
+        if envelope.is_unrevealed() { Some(envelope.commitment) } else { None }
     }
 
     fn view(&self, _clock: u64) -> AuctionBidsView {
-        let row = |(position, envelope): (u64, &Envelope)| {
+        let Self(sealed, _) = self;
+
+        let mut rows = Vec::new();
+        for (position, envelope) in (1..).zip(&sealed.envelopes) {
             let (amount, state) = envelope.view();
-            BidRow {
+            rows.push(BidRow {
                 position,
                 bidder: envelope.bidder.clone(),
                 amount,
-                after_ms: envelope.at.saturating_sub(self.0.opened) / 1_000_000,
+                after_ms: envelope.at.saturating_sub(sealed.opened) / 1_000_000,
                 state,
-            }
-        };
+            });
+        }
+
         AuctionBidsView::Sealed {
-            reserve: self.0.reserve,
-            reveal_ms: self.0.reveal / 1_000_000,
-            rows: (1..).zip(&self.0.envelopes).map(row).collect(),
+            reserve: sealed.reserve,
+            reveal_ms: sealed.reveal / 1_000_000,
+            rows,
         }
     }
 }
@@ -176,9 +192,11 @@ impl<P: Pricing> Mechanism for SealedBids<P> {
 /// Sealed bids of an auction, independent of the pricing rule.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Sealed {
+    /// Minimum price.
     reserve: Credits,
     /// Duration of the reveal phase, in nanoseconds.
     reveal: u64,
+    /// Raft clock at the opening, in nanoseconds.
     opened: u64,
     /// Deadline of the current phase.
     closes: u64,
@@ -194,6 +212,7 @@ struct Sealed {
 struct Envelope {
     bidder: Account,
     commitment: [u8; 32],
+    /// Raft clock at the commitment, in nanoseconds.
     at: u64,
     seal: SealedCommitment,
 }
@@ -215,10 +234,18 @@ enum SealedCommitment {
     Done { amount: Credits, won: bool },
 }
 
+/// Revealed bid that its bidder is able to pay.
+struct CoveredBid {
+    /// Index of the bid in `envelopes`.
+    index: usize,
+    amount: Credits,
+}
+
 impl Sealed {
     /// Maximum number of bids in an auction.
     const CAPACITY: usize = 500;
 
+    /// Records the commitment of a new bidder, and puts the deposit on hold.
     fn commit(
         &mut self,
         ledger: &mut AuctionLedger<'_>,
@@ -234,20 +261,22 @@ impl Sealed {
         if self.envelopes.len() >= Self::CAPACITY {
             return Err(AuctionError::Full { capacity: Self::CAPACITY });
         }
+
         let deposit = tenth(ledger.balance(bidder));
         let hold = ledger.hold(bidder, deposit)?;
+
         self.index_by_bidder.insert(bidder.clone(), self.envelopes.len());
-        let bidder = bidder.clone();
-        let at = ledger.clock();
         self.envelopes.push(Envelope {
-            bidder,
+            bidder: bidder.clone(),
             commitment,
-            at,
+            at: ledger.clock(),
             seal: SealedCommitment::Closed { hold },
         });
+
         Ok(OfferTaken::Committed { position: self.envelopes.len() as u64, deposit })
     }
 
+    /// Records the amount of a bid, if it matches the commitment and the bidder can pay it.
     fn reveal(
         &mut self,
         ledger: &mut AuctionLedger<'_>,
@@ -255,68 +284,82 @@ impl Sealed {
         amount: Credits,
         nonce: &[u8; 32],
     ) -> Result<OfferTaken, AuctionError> {
-        let account = || bidder.clone();
         if !self.revealing {
             return Err(AuctionError::RevealNotStarted { auction: ledger.auction() });
         }
+
         let index = self.index_by_bidder.get(bidder);
         let Some(envelope) = index.and_then(|index| self.envelopes.get_mut(*index)) else {
-            return Err(AuctionError::NotCommitted { account: account() });
+            return Err(AuctionError::NotCommitted { account: bidder.clone() });
         };
         let SealedCommitment::Closed { hold } = envelope.seal else {
-            return Err(AuctionError::AlreadyRevealed { account: account() });
+            return Err(AuctionError::AlreadyRevealed { account: bidder.clone() });
         };
+
         let computed_commitment = commitment(ledger.auction(), bidder, amount, nonce);
         if computed_commitment != envelope.commitment || amount.is_zero() {
-            return Err(AuctionError::RevealMismatch { account: account() });
+            return Err(AuctionError::RevealMismatch { account: bidder.clone() });
         }
+
+        // The amount is checked but not held yet, because a hold would disclose it.
         ledger.check_can_pay(hold, amount)?;
+
+        // Credits that arrived after the commitment must not back a bid that risked too little.
         let deposit = ledger.held_credits(hold);
         if tenth(amount) > deposit {
             return Err(AuctionError::DepositTooLow { deposit, amount });
         }
+
         envelope.seal = SealedCommitment::Open { amount, hold };
         Ok(OfferTaken::Revealed)
     }
 
+    /// Returns the revealed bids that can still be paid, the best first.
+    fn covered_bids(&self, ledger: &AuctionLedger<'_>) -> Vec<CoveredBid> {
+        let mut bids = Vec::new();
+        for (index, envelope) in self.envelopes.iter().enumerate() {
+            // The bidder may have spent the credits since the reveal.
+            if let SealedCommitment::Open { amount, hold } = envelope.seal
+                && ledger.check_can_pay(hold, amount).is_ok()
+            {
+                bids.push(CoveredBid { index, amount });
+            }
+        }
+
+        bids.sort_by_key(|bid| (Reverse(bid.amount), bid.index));
+        bids
+    }
+
     /// Settles the auction: the highest bid wins, and the earliest commitment breaks ties.
     fn settle(&mut self, ledger: &mut AuctionLedger<'_>, price: PriceFunction) -> AuctionOutcome {
-        let mut outcome = AuctionOutcome::default();
-        let covered_bid = |(index, envelope): (usize, &Envelope)| match envelope.seal {
-            // The bidder may have spent the credits since the reveal.
-            SealedCommitment::Open { amount, hold } => {
-                ledger.check_can_pay(hold, amount).ok().map(|()| (index, amount))
-            }
-            SealedCommitment::Closed { .. }
-            | SealedCommitment::Below { .. }
-            | SealedCommitment::Forfeited
-            | SealedCommitment::Returned
-            | SealedCommitment::Done { .. } => None,
-        };
-        let mut bids: Vec<(usize, Credits)> =
-            self.envelopes.iter().enumerate().filter_map(covered_bid).collect();
-        let highest = bids.iter().map(|(_, amount)| *amount).max().unwrap_or_default();
+        let bids = self.covered_bids(ledger);
+        let covered_indexes: BTreeSet<usize> = bids.iter().map(|bid| bid.index).collect();
+        let highest = bids.first().map(|bid| bid.amount).unwrap_or_default();
         let fee = tenth(highest.max(self.reserve));
-        let covered_indexes: BTreeSet<usize> = bids.iter().map(|(index, _)| *index).collect();
-        bids.retain(|(_, amount)| *amount >= self.reserve);
-        bids.sort_by_key(|(index, amount)| (std::cmp::Reverse(*amount), *index));
-        let second_bid = bids.get(1).map(|(_, amount)| *amount);
-        let winner_index = bids.first().map(|(index, _)| *index);
+
+        // A bid below the reserve can neither win nor set the price.
+        let mut contenders = bids.iter().filter(|bid| bid.amount >= self.reserve);
+        let winner_index = contenders.next().map(|bid| bid.index);
+        let second_bid = contenders.next().map(|bid| bid.amount);
+
+        let mut outcome = AuctionOutcome::default();
         for (index, envelope) in self.envelopes.iter_mut().enumerate() {
             match envelope.seal {
                 SealedCommitment::Open { amount, hold } if Some(index) == winner_index => {
-                    let price = price(amount, second_bid, self.reserve);
-                    let hold = ledger.replace_hold(hold, amount);
-                    ledger.sell(&mut outcome, hold, amount, price);
+                    let sale_price = price(amount, second_bid, self.reserve);
+                    let full_hold = ledger.replace_hold(hold, amount);
+                    ledger.sell(&mut outcome, full_hold, amount, sale_price);
                     envelope.seal = SealedCommitment::Done { amount, won: true };
                 }
                 SealedCommitment::Open { amount, hold } if covered_indexes.contains(&index) => {
                     ledger.refund(&mut outcome, hold);
-                    let is_below_reserve = amount < self.reserve;
-                    let outbid = SealedCommitment::Done { amount, won: false };
-                    envelope.seal =
-                        if is_below_reserve { SealedCommitment::Below { amount } } else { outbid };
+                    envelope.seal = if amount < self.reserve {
+                        SealedCommitment::Below { amount }
+                    } else {
+                        SealedCommitment::Done { amount, won: false }
+                    };
                 }
+                // A bid that cannot be paid costs the same fee as a bid that was never revealed.
                 SealedCommitment::Open { hold, .. } | SealedCommitment::Closed { hold } => {
                     ledger.forfeit(&mut outcome, hold, fee);
                     envelope.seal = SealedCommitment::Forfeited;
@@ -327,6 +370,7 @@ impl Sealed {
                 | SealedCommitment::Done { .. } => {}
             }
         }
+
         outcome
     }
 }
