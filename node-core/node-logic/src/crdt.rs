@@ -3,9 +3,9 @@
 //! Each node writes separate entries, as shared values of the [`gossip`](crate::gossip), and reads
 //! the entries of all nodes. A counter is a PN-counter: the sum of its entries. A variable is a
 //! multi-value register: a write supersedes the writes that its vector clock covers, and a named
-//! [`MergeStrategy`](covey_cluster_logic::coordination::MergeStrategy) resolves concurrent writes (Shapiro,
-//! Preguiça, Baquero, Zawirski, INRIA research report 7506, 2011, sections 3.1 and 3.2). Local
-//! variables are also kept here, since they require no consensus either.
+//! [`MergeStrategy`](covey_cluster_logic::coordination::MergeStrategy) resolves concurrent writes
+//! (Shapiro, Preguiça, Baquero, Zawirski, INRIA research report 7506, 2011, sections 3.1 and 3.2).
+//! Local variables are also kept here, since they require no consensus either.
 //!
 //! # Invariants
 //!
@@ -25,7 +25,8 @@
 //!
 //! # Not here
 //!
-//! Replication of entries: [`gossip`](crate::gossip). Primitives that require a majority: `coordination`.
+//! Entries are replicated by [`gossip`](crate::gossip). Primitives that require a majority are in
+//! `covey_cluster_logic::coordination`.
 
 mod command;
 mod index;

@@ -1,8 +1,9 @@
 //! Replicated event store: every node stores the events of all nodes, in order.
 //!
-//! A node numbers its events from 1 without gaps, and pushes them to the members. A digest lists
-//! the numbers that a node holds per origin, and missing events are fetched. The latest events are
-//! in memory; the disk holds all until retention drops the oldest.
+//! A node numbers its events from 1 without gaps, and pushes them to the members; it is the
+//! *origin* of these events. A *digest* lists the numbers that a node holds per origin, and missing
+//! events are fetched. The latest events are in memory; the disk holds all until retention drops
+//! the oldest.
 //!
 //! # Invariants
 //!
@@ -24,7 +25,7 @@
 //!
 //! # Not here
 //!
-//! Queries, and the selection of the oldest events: the store of the shell.
+//! The node's database answers queries, and selects the oldest events for retention.
 
 mod aggregator;
 mod batch;

@@ -27,8 +27,8 @@
 //!
 //! # Not here
 //!
-//! Interpretation of the values: `membership`, `registry`, `supervision`. The check of signer and
-//! role before a merge: `node`.
+//! The values are interpreted by `membership`, `name_registry` and `supervision`. The `node` module
+//! checks the signer and its role before a merge.
 
 mod anti_entropy;
 mod apply;

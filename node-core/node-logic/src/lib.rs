@@ -1,8 +1,9 @@
-//! Sans-I/O core of a Covey node: no async, no I/O, no clock, no source of randomness.
+//! Logic of a Covey node, without async, I/O, a clock or a source of randomness.
 //!
-//! [`Node`] is a Covey instance. The shell passes every [`Input`] with the current time, drains the
-//! resulting [`Effect`]s and calls again at [`Node::poll_timeout`]. State depends on inputs alone,
-//! so a whole cluster runs in one thread on simulated time, and a seed replays any run exactly.
+//! [`Node`] is a Covey instance. The *shell*, the code around it that does the I/O, passes every
+//! [`Input`] with the current time, drains the resulting [`Effect`]s and calls again at
+//! [`Node::poll_timeout`]. State depends on inputs alone, so a whole cluster runs in one thread on
+//! simulated time, and a seed replays any run exactly.
 //!
 //! # Example
 //!

@@ -1,12 +1,15 @@
 //! Membership and failure detection.
 //!
-//! A member is a node whose certificate leads back to the cluster key and is not revoked. Every
-//! node judges the liveness of its peers locally, from heartbeats over the fabric (phi accrual:
-//! Hayashibara, Défago, Yared, Katayama, *The φ Accrual Failure Detector*, SRDS 2004), from
-//! indirect probes and refutations (Das, Gupta, Motivala, *SWIM*, DSN 2002), from suspicions of
-//! remote members and the health of local timers (Dadgar, Phillips, Currey, *Lifeguard: Local
-//! Health Awareness for More Accurate Failure Detection*, DSN-W 2018), and from refused dial
-//! attempts.
+//! A member is a node whose certificate leads back to the cluster key and is not revoked. Only
+//! members may enter the *fabric*, the network of the cluster. Every node judges the liveness of
+//! its peers by itself, from four kinds of evidence:
+//!
+//! - Heartbeats (Hayashibara, Défago, Yared, Katayama, *The φ Accrual Failure Detector*, SRDS
+//!   2004).
+//! - Indirect probes and refutations (Das, Gupta, Motivala, *SWIM*, DSN 2002).
+//! - Suspicions of other members, and the health of local timers (Dadgar, Phillips, Currey,
+//!   *Lifeguard: Local Health Awareness for More Accurate Failure Detection*, DSN-W 2018).
+//! - Refused dial attempts.
 //!
 //! # Invariants
 //!
@@ -21,12 +24,12 @@
 //! - **M5 Waking first asks.** After a resume from sleep a node accuses no member, starts no agent
 //!   and claims no name until digests were compared and a grace period has passed.
 //! - **M6 Seen from inside.** The loss of a member counts as seen only if this node has been awake
-//!   since before the member's last message, and has evidence that it was not cut off itself: refused
-//!   connections, its witness and half of the members, or a majority for five minutes.
+//!   since before the member's last message, and has evidence that it was not cut off itself:
+//!   refused connections, its witness and half of the members, or a majority for five minutes.
 //!
 //! # Not here
 //!
-//! Admission of new members: `pairing`.
+//! New members are admitted by `pairing`.
 
 mod detector;
 mod health;

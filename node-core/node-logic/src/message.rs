@@ -1,4 +1,8 @@
-//! Messages between nodes: to members on the fabric, and to any node in the lobby.
+//! Messages between nodes.
+//!
+//! Members talk on the *fabric*, the network that only certified nodes may enter: a [`Message`]
+//! goes to one member, and a [`Publication`] to all. The *lobby* is open to any node on the LAN,
+//! and carries the requests by which nodes find and join a cluster.
 
 mod detector;
 mod events;

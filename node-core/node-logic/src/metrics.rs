@@ -1,8 +1,8 @@
 //! Metrics and their thresholds.
 //!
 //! The shell measures; this module stores and evaluates the measurements. A [`Recorder`] retains
-//! fifteen minutes of all series at one-second resolution, and yields a record every ten seconds, which
-//! is stored on disk. Percentiles come from a mergeable [`Histogram`]. A [`Watch`] detects a
+//! fifteen minutes of all series at one-second resolution, and yields a record every ten seconds,
+//! which is stored on disk. Percentiles come from a mergeable [`Histogram`]. A [`Watch`] detects a
 //! breach, in which a value has exceeded its [`AlertThresholds`] for long enough, and the end of
 //! that breach.
 //!

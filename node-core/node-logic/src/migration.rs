@@ -42,13 +42,13 @@
 //!   minutes. An agent without data also moves to such a node if placement prefers that node, and
 //!   the agent was placed before its host first heard from that node.
 //!
-//! `tests/simulation/migration.rs` checks the first five, `tests/simulation/rolling.rs` the sixth, and
-//! `tests/simulation/services.rs` the seventh; `tests/simulation/failback.rs` checks V8.
+//! `tests/simulation/migration.rs` checks the first five, `tests/simulation/rolling.rs` the sixth,
+//! and `tests/simulation/services.rs` the seventh; `tests/simulation/failback.rs` checks V8.
 //!
 //! # Not here
 //!
-//! The host in the shell exports the state of a program, `data` takes the snapshots of data
-//! folders, and `supervision::placement` places agents.
+//! The runner exports the state of a program, `data_folders` manages the snapshots of data folders,
+//! and `supervision::placement` places agents.
 
 mod backup_nodes;
 mod command;

@@ -24,8 +24,8 @@
 //!
 //! # Not here
 //!
-//! Replication of claims: `gossip`. Grants by consensus: `covey_cluster_logic::name_leases`. Agents behind names:
-//! `supervision`.
+//! Replication of claims: `gossip`. Grants by consensus: `covey_cluster_logic::name_leases`. Agents
+//! behind names: `supervision`.
 
 mod backend;
 mod changes;

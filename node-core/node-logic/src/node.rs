@@ -5,10 +5,10 @@
 //! caller drains `poll_effect` until `None`, then sleeps until `poll_timeout`. `now` never
 //! decreases.
 //!
-//! Services never call each other. A service emits internal events ([`crate::outbox::InternalEvent`]),
-//! and the node offers them to the services in the order `gossip`, `membership`, `pairing`,
-//! `registry`, `supervision`, `data`, `migration`, `crdt`, `secrets`, `routes`, `event_store`, until no
-//! event is left.
+//! Services never call each other. A service emits internal events
+//! ([`crate::outbox::InternalEvent`]), and the node offers them to the services in the order
+//! `gossip`, `membership`, `pairing`, `name_registry`, `supervision`, `data_folders`, `migration`,
+//! `crdt`, `secrets`, `routes`, `event_store`, until no event is left.
 
 mod authority;
 mod availability;

@@ -1,4 +1,8 @@
 //! Outputs of a step: effects and replies for the shell, internal events for the services.
+//!
+//! A *step* is the handling of one input or timeout by the node. Services do no I/O and never call
+//! each other, so they put everything that should happen into the [`Outbox`]. The node then offers
+//! the internal events to all services, and the shell (`covey-node`) executes the effects.
 
 mod data_error;
 mod effect;
@@ -26,7 +30,7 @@ use covey_types::{
     hlc::{Clock, EventClock, Stamp},
     ids::{Epoch, Incarnation, Name, NodeId, Ticket},
     name_claim::NameClaimRecord,
-    time::Now,
+    time::{Now, Wall},
 };
 use rand_chacha::{
     ChaCha8Rng,
@@ -34,6 +38,11 @@ use rand_chacha::{
 };
 
 use crate::records::{NodeRecord, NodeRecordKey, SharedKey, SharedValue};
+
+/// Number of low bits of an epoch that hold the counter of a stamp, enough to order a million
+/// instances within one millisecond. The other 44 bits of milliseconds last until the year 2527.
+const EPOCH_COUNTER_BITS: u32 = 20;
+const EPOCH_COUNTER_MASK: u64 = (1 << EPOCH_COUNTER_BITS) - 1;
 
 /// Internal event of a step, offered to every service in turn.
 #[derive(Clone, Debug)]
@@ -149,8 +158,11 @@ pub enum HostReport {
 pub struct Outbox {
     effects: VecDeque<Effect>,
     internal_events: VecDeque<InternalEvent>,
+    /// Records that go to the disk at the end of the step.
     records: Vec<StoreRecord>,
+    /// Hybrid clock that orders writes and epochs.
     clock: Clock,
+    /// Clock for events, which stays close to the wall clock because people read its stamps.
     event_clock: EventClock,
     /// `true` after this node issued an epoch far ahead of the wall clock, until
     /// `take_leading_epoch` is called.
@@ -261,20 +273,21 @@ impl Outbox {
     pub fn epoch(&mut self, now: Now) -> Epoch {
         let stamp = self.stamp(now);
         self.has_leading_epoch |= now.wall.is_far_behind(stamp.wall);
-        // 44 bits of milliseconds last until the year 2527. The other 20 bits order a million
-        // instances within one millisecond.
-        Epoch(stamp.wall.0 << 20 | u64::from(stamp.counter & 0xf_ffff))
+
+        let counter = u64::from(stamp.counter) & EPOCH_COUNTER_MASK;
+        Epoch((stamp.wall.0 << EPOCH_COUNTER_BITS) | counter)
     }
 
     /// Advances the clocks past a remote stamp; returns `false`, and changes nothing, if the stamp
     /// is implausible.
     #[must_use]
     pub fn observe(&mut self, now: Now, stamp: Stamp) -> bool {
-        let is_possible = self.clock.observe(now, stamp);
-        if is_possible {
-            self.event_clock.observe(now.wall, stamp);
+        if !self.clock.observe(now, stamp) {
+            return false;
         }
-        is_possible
+
+        self.event_clock.observe(now.wall, stamp);
+        true
     }
 
     /// Advances the clocks past a remote stamp, and ignores an implausible one.
@@ -285,14 +298,14 @@ impl Outbox {
     /// Advances the clocks past the time in a remote epoch, and ignores an implausible one.
     pub fn observe_epoch(&mut self, now: Now, epoch: Epoch, node: NodeId) {
         let stamp = Stamp {
-            wall: covey_types::time::Wall(epoch.0 >> 20),
-            counter: u32::try_from(epoch.0 & 0xf_ffff).unwrap_or(u32::MAX),
+            wall: Wall(epoch.0 >> EPOCH_COUNTER_BITS),
+            counter: u32::try_from(epoch.0 & EPOCH_COUNTER_MASK).unwrap_or(u32::MAX),
             node,
         };
         self.follow(now, stamp);
     }
 
-    /// Returns a new ticket.
+    /// Returns a new ticket, by which the node matches an answer to its effect.
     pub fn ticket(&mut self) -> Ticket {
         self.tickets += 1;
         Ticket(self.tickets)
@@ -305,7 +318,7 @@ impl Outbox {
         self.rng.next_u64().checked_rem(bound).unwrap_or(0)
     }
 
-    /// Replaces the randomness of the operating system from which [`Self::seed`] derives its result.
+    /// Replaces the randomness of the operating system that [`Self::seed`] mixes in.
     pub fn set_entropy(&mut self, entropy: [u8; 32]) {
         self.entropy = Some(entropy);
     }
@@ -317,6 +330,10 @@ impl Outbox {
     pub fn seed(&mut self) -> [u8; 32] {
         let mut seed = [0; 32];
         self.rng.fill_bytes(&mut seed);
-        self.entropy.map_or(seed, |entropy| *blake3::keyed_hash(&entropy, &seed).as_bytes())
+
+        match &self.entropy {
+            Some(entropy) => *blake3::keyed_hash(entropy, &seed).as_bytes(),
+            None => seed,
+        }
     }
 }

@@ -1,24 +1,27 @@
 //! Admission of new members: join requests, invites and join keys.
 //!
+//! The *joiner* is the node that wants to become a member, and the *host* is the admin that it
+//! asks. They talk in the *lobby*, the network that any node on the LAN may enter.
+//!
 //! Both screens show the same code, derived from both keys and both nonces. The joiner commits to
 //! its nonce before it receives the nonce of the host, and reveals it afterwards. A man in the
 //! middle must therefore choose a nonce for either side before knowing theirs, and cannot search
 //! for nonces that make the two codes equal (short authentication strings, after Vaudenay, *Secure
 //! Communications over Insecure Channels Based on Short Authenticated Strings*, CRYPTO 2005).
 //!
-//! An invite is a generated secret that is proven for the keys of both sides, and never sent. A join
-//! key is a reusable invite.
+//! An invite is a generated secret that is proven for the keys of both sides, and never sent. A
+//! join key is a reusable invite.
 //!
 //! # Invariants
 //!
 //! - **P1 Asked first.** A certificate is issued only after the users of both nodes approved the
-//!   code, or with the role of a valid invite that the node proved; a single-use invite admits once.
-//!   A joiner without an invite ignores a certificate until its user has confirmed the code.
+//!   code, or with the role of a valid invite that the node proved; a single-use invite admits
+//!   once. A joiner without an invite ignores a certificate until its user has confirmed the code.
 //! - **P2 Same code.** Both sides derive the code from the same transcript, or show different
 //!   codes.
 //! - **P3 Bounded.** A joining node has at most one request; requests, nearby nodes and invites are
-//!   bounded and expire. An address has a share of the requests, and the proof of an invite needs no
-//!   request.
+//!   bounded and expire. An address has a share of the requests, and the proof of an invite needs
+//!   no request.
 //!
 //! # Not here
 //!

@@ -5,10 +5,13 @@
 //! itself, by [`Input::Problems`](crate::Input::Problems).
 //!
 //! A problem that lasts gets an [`Alert`](crate::records::Alert), a shared value that numbers its
-//! episode and records its end. One member, the steward, writes the alerts of the problems that
-//! every node derives. A node writes those of the problems that it alone sees, and the other nodes
-//! list these too. The steward compares list and alerts with the receipts of each receiver, and
-//! sends the difference. No queue of messages exists, and no step needs a majority.
+//! episode and records its end. One member, the steward, writes the alerts for the problems that
+//! every node can see. If only one node sees a problem, that node writes the alert, and the others
+//! list the problem from there.
+//!
+//! A receipt records the latest notification that a receiver has accepted. The steward compares
+//! the problems and alerts with the receipts, and sends what each receiver lacks. No queue of
+//! messages exists, and no step needs a majority.
 //!
 //! To add a kind of problem, add a row to `covey_types::alert::ProblemKind`, and call
 //! [`ProblemView::new`] in the node or in the shell. Clients show every kind alike.
@@ -22,7 +25,7 @@
 //!
 //! # Not here
 //!
-//! Thresholds: `monitor`. HTTP and email: `covey_node::serve::notifications`.
+//! Thresholds: `metrics`. HTTP and email: `covey_node::serve::notifications`.
 
 mod data_at_risk;
 mod key;

@@ -1,6 +1,8 @@
 //! Records that nodes replicate and store: node records, shared values, and their parts.
 //!
-//! The records contain no decisions: `gossip` replicates them, and each service interprets its own.
+//! A node record describes one node, which is its only writer. A shared value belongs to the whole
+//! cluster: it is stored on every disk, and the latest write wins. These types make no decisions:
+//! `gossip` replicates them, and each service interprets its own.
 
 mod alert;
 mod amendment;

@@ -5,7 +5,7 @@
 //!
 //! # Not here
 //!
-//! Ownership of names: `registry`. Transport: the fabric of the shell.
+//! Ownership of names: `name_registry`. Transport: the fabric of the shell.
 
 mod machine;
 

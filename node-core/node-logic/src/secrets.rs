@@ -11,7 +11,7 @@
 //!
 //! # Not here
 //!
-//! Environment of programs, and masking of their logs: the host in the shell.
+//! Environment of programs, and masking of their logs: the runner.
 
 mod cipher;
 mod command;

@@ -4,8 +4,9 @@
 //! part of its node's record. Every node computes the target node of every agent from the same data
 //! ([`placement`]), and the target starts the agent unless a present node hosts it already. An
 //! agent therefore outlives the node that was asked to start it, without a central scheduler. Where
-//! the choice depends on other placements, the steward of the agent's namespace writes it as a
-//! shared value ([`DecisionInputs::steward`]); after the loss of the steward, another member takes over.
+//! the choice depends on other placements, one member decides for the agent's namespace and writes
+//! its choice as a shared value. That member is the steward ([`DecisionInputs::steward`]); after
+//! its loss, another member takes over.
 //!
 //! Every decision is a function of a [`DecisionInputs`]: node records, desired state and time.
 //!
@@ -38,7 +39,7 @@
 //! - **S11 Away.** A portable computer that is away runs no agent of another owner, except those
 //!   that travel with it, and takes over none from members that it left at home.
 //! - **S12 Trial first.** A running replica is updated only after those with lower numbers have
-//!   passed their trials. One failed trial puts the previous version into effect on every node, with
+//!   passed their trials. One failed trial puts the previous version into effect everywhere, with
 //!   the data from before the trial, and in the name of the user who wrote that version.
 //! - **S13 Requirements.** No forecast or planned move selects a node that lacks the program, a
 //!   folder or an image of the agent. Such a node tries a start only if no other node is left.
@@ -53,7 +54,7 @@
 //!
 //! # Not here
 //!
-//! Conflicts between duplicate instances: `registry`. Execution of programs: the host in the shell.
+//! Conflicts between duplicate instances: `name_registry`. Execution of programs: the runner.
 
 mod agent_leases;
 mod away;

@@ -1,4 +1,8 @@
 //! Commands for CRDT counters and variables, executed by this node alone.
+//!
+//! No other node is asked, so these commands also work during a partition. In return, an expected
+//! version is compared only with what this node knows. The *terms* of a variable say who may write
+//! it, and which values are valid.
 
 use covey_cluster_logic::coordination::CoordinationError;
 use covey_types::ids::Name;
@@ -61,9 +65,13 @@ impl VariableCommand {
             Self::Register { .. } => Some(0),
             Self::Write { expected, .. } | Self::Erase { expected } => *expected,
         };
-        if expected.is_none_or(|expected| expected == version) {
-            return Ok(());
+
+        if let Some(expected) = expected
+            && expected != version
+        {
+            return Err(CoordinationError::VersionConflict { variable: variable.clone(), version });
         }
-        Err(CoordinationError::VersionConflict { variable: variable.clone(), version })
+
+        Ok(())
     }
 }

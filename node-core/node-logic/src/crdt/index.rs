@@ -1,4 +1,8 @@
 //! Index of counters and variables.
+//!
+//! The entries themselves are stored among the shared values of the gossip, one per name and
+//! writer. The index lets a node list the names and check its limits (C6) without scanning them.
+//! It lives only in memory, and is rebuilt from the entries.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,15 +23,21 @@ pub(super) struct CrdtIndex {
 }
 
 impl CrdtIndex {
-    /// Adds or updates an entry.
+    /// Adds or updates an entry. Shared values other than counters and variables are ignored.
     pub(super) fn update(&mut self, key: &SharedKey, value: &SharedValue) {
-        if let SharedKey::Tally(counter, writer) = key {
-            self.counters.entry(counter.clone()).or_default().insert(*writer);
-        } else if let SharedKey::Variable(variable, writer) = key {
-            let bytes = variable_entry(value).map_or(0, VariableEntry::bytes);
-            let writers = self.variables.entry(variable.clone()).or_default();
-            let old_bytes = writers.insert(*writer, bytes).unwrap_or(0);
-            self.bytes = self.bytes - old_bytes + bytes;
+        match key {
+            SharedKey::Tally(counter, writer) => {
+                self.counters.entry(counter.clone()).or_default().insert(*writer);
+            }
+            SharedKey::Variable(variable, writer) => {
+                let new_bytes = variable_entry(value).map_or(0, VariableEntry::bytes);
+                let writers = self.variables.entry(variable.clone()).or_default();
+
+                // The entry replaces the previous entry of the same writer.
+                let old_bytes = writers.insert(*writer, new_bytes).unwrap_or(0);
+                self.bytes = self.bytes - old_bytes + new_bytes;
+            }
+            _ => {}
         }
     }
 

@@ -1,4 +1,9 @@
 //! State machine of CRDT counters and variables.
+//!
+//! A command never changes the entries of other nodes: it replaces this node's own *entry* for the
+//! counter or variable (C1). The new entry gets a *stamp* from the hybrid clock, and is visible to
+//! local reads at once. [`CrdtState::on_append`] ties it to a disk write, and only
+//! [`CrdtState::on_appended`] releases it to the gossip (C2).
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -31,11 +36,12 @@ type StampedEntry = (SharedKey, Stamp, SharedValue);
 #[derive(Debug)]
 pub struct CrdtState {
     pub(super) me: NodeId,
-    /// Start time of this node as a writer; `None` before the first write.
+    /// Hybrid-clock time at which this node became a writer, which is part of its writer id; `None`
+    /// before the first write.
     pub(super) since: Option<(Wall, u32)>,
     pub(super) locals: LocalVariables,
     pub(super) index: CrdtIndex,
-    /// Entries written in the current step.
+    /// Entries written while the node handles the current input, which have no disk write yet.
     step_entries: Vec<StampedEntry>,
     /// Entries of pending disk writes.
     unsynced: BTreeMap<Ticket, Vec<StampedEntry>>,
@@ -109,10 +115,8 @@ impl CrdtState {
                         scope: ReplicationScope::Global,
                     });
                 }
-                let new_state = self.locals.change(now.wall.0, actor, &variable, command)?.cloned();
-                let version = new_state.as_ref().map(|local| local.version);
-                out.record(StoreRecord::Local(variable, new_state));
-                Ok(version.map_or(CrdtOutcome::Erased, |version| CrdtOutcome::Wrote { version }))
+
+                self.change_local(now, actor, variable, command, out)
             }
             CrdtCommand::Variable { variable, reach: CrdtScope::Global, command } => {
                 if self.locals.get(&variable).is_some() {
@@ -121,11 +125,32 @@ impl CrdtState {
                         scope: ReplicationScope::Local,
                     });
                 }
+
                 self.change_variable(now, actor, variable, command, gossip, out)
             }
         }
     }
 
+    /// Applies a command to a local variable, and has the result written to disk.
+    fn change_local(
+        &mut self,
+        now: Now,
+        actor: NodeId,
+        variable: Name,
+        command: VariableCommand,
+        out: &mut Outbox,
+    ) -> Result<CrdtOutcome, CoordinationError> {
+        let new_state = self.locals.change(now.wall.0, actor, &variable, command)?;
+        let outcome = match new_state {
+            Some(local) => CrdtOutcome::Wrote { version: local.version },
+            None => CrdtOutcome::Erased,
+        };
+
+        out.record(StoreRecord::Local(variable, new_state.cloned()));
+        Ok(outcome)
+    }
+
+    /// Adds `by` to this node's entry of a counter.
     fn add_to_counter(
         &mut self,
         now: Now,
@@ -137,17 +162,22 @@ impl CrdtState {
         if !self.index.has_counter(&counter) {
             check_capacity(self.index.counters().len())?;
         }
-        let own_entry = self.own_counter_entry(&counter, gossip);
+
+        // Both the total over all writers and this node's own entry have to stay in range.
         let value = self.counter(&counter, gossip).value + i128::from(by);
-        let new_entry = own_entry.change(by);
-        let (Some(tally), Ok(_)) = (new_entry, i64::try_from(value)) else {
+        if i64::try_from(value).is_err() {
+            return Err(CoordinationError::Overflow { counter });
+        }
+        let Some(tally) = self.own_counter_entry(&counter, gossip).change(by) else {
             return Err(CoordinationError::Overflow { counter });
         };
+
         let writer = self.writer(now, out);
         self.write(now, SharedKey::Tally(counter, writer), SharedValue::Tally(tally), out);
         Ok(CrdtOutcome::Counted { value })
     }
 
+    /// Applies a command to a replicated variable, as a write that supersedes all known writes.
     fn change_variable(
         &mut self,
         now: Now,
@@ -159,31 +189,43 @@ impl CrdtState {
     ) -> Result<CrdtOutcome, CoordinationError> {
         let entries = self.variable_entries(&variable, gossip);
         let current = entries.read();
-        command.check_version(&variable, current.as_ref().map_or(0, |_| entries.version()))?;
-        let merge = current.as_ref().map(|current| current.merge.clone());
+
+        // A removed variable still has entries, but counts as not existing.
+        let version = if current.is_some() { entries.version() } else { 0 };
+        command.check_version(&variable, version)?;
+
+        // Only a registration sets the terms. A removal is a write without a value.
+        let current_terms = current.map(|current| current.merge);
         let (value, merge) = match command {
             VariableCommand::Register { value, merge } => (Some(value), merge),
-            VariableCommand::Write { value, .. } => (Some(value), merge.unwrap_or_default()),
-            VariableCommand::Erase { .. } => match merge {
+            VariableCommand::Write { value, .. } => {
+                (Some(value), current_terms.unwrap_or_default())
+            }
+            VariableCommand::Erase { .. } => match current_terms {
                 Some(merge) => (None, merge),
                 None => return Ok(CrdtOutcome::Erased),
             },
         };
+
         if !merge.is_valid() {
             return Err(CoordinationError::InvalidTerms);
         }
         if !merge.terms.admits(actor) {
             return Err(CoordinationError::NotWriter { variable });
         }
+
         if let Some(value) = &value {
             if !merge.terms.rule.allows(value) || !merge.strategy.supports(value) {
                 return Err(CoordinationError::InvalidValue { variable });
             }
+
+            // The new entry replaces this node's previous entry, whose bytes become free.
             check_size(value.len(), self.index.bytes() - self.own_bytes(&entries))?;
             if !self.index.has_variable(&variable) {
                 check_capacity(self.index.variables().len())?;
             }
         }
+
         let is_erase = value.is_none();
         let writer = self.writer(now, out);
         let stamp = out.stamp(now);
@@ -191,6 +233,7 @@ impl CrdtState {
         let clock = entries.clock(writer);
         let entry = VariableEntry::Write(CrdtWrite { value, clock, at, merge });
         self.write(now, SharedKey::Variable(variable.clone(), writer), to_shared_value(entry), out);
+
         if is_erase {
             return Ok(CrdtOutcome::Erased);
         }
@@ -209,13 +252,16 @@ impl CrdtState {
         let InternalEvent::SharedChanged(key) = event else { return };
         let Some(value) = gossip.shared().get(key) else { return };
         self.index.update(key, value);
-        let (SharedKey::Variable(variable, _), Some(since)) = (key, self.since) else { return };
-        let writer = WriterId { node: self.me, since };
+
+        let SharedKey::Variable(variable, _) = key else { return };
+        let Some(writer) = self.own_id() else { return };
+
         let entries = self.variable_entries(variable, gossip);
         if entries.is_superseded(writer) {
-            let count = entries.0.get(&writer).map_or(0, |entry| entry.count(&writer));
-            let key = SharedKey::Variable(variable.clone(), writer);
-            self.write(now, key, to_shared_value(VariableEntry::Withdrawn { count }), out);
+            // The tombstone keeps the number of writes, so that the version does not go back.
+            let tombstone = VariableEntry::Withdrawn { count: entries.write_count(writer) };
+            let own_key = SharedKey::Variable(variable.clone(), writer);
+            self.write(now, own_key, to_shared_value(tombstone), out);
         }
     }
 
@@ -230,28 +276,39 @@ impl CrdtState {
     #[must_use]
     pub fn on_appended(&mut self, ticket: Ticket) -> Vec<StampedEntry> {
         let entries = self.unsynced.remove(&ticket).unwrap_or_default();
+
+        // If a newer entry under the same key still waits for the disk, reads must keep seeing it.
         for (key, stamp, _) in &entries {
             if self.latest.get(key).is_some_and(|(latest, _)| latest == stamp) {
                 self.latest.remove(key);
             }
         }
+
         entries
+    }
+
+    /// Returns the writer id of this node; `None` before its first write.
+    pub(super) fn own_id(&self) -> Option<WriterId> {
+        self.since.map(|since| WriterId { node: self.me, since })
     }
 
     /// Returns the writer id of this node, and creates and stores the id before the first write.
     fn writer(&mut self, now: Now, out: &mut Outbox) -> WriterId {
-        if let Some(since) = self.since {
-            return WriterId { node: self.me, since };
+        if let Some(writer) = self.own_id() {
+            return writer;
         }
+
         let writer = WriterId::starting_at(out.stamp(now));
         self.since = Some(writer.since);
         out.record(StoreRecord::WritesSince(writer.since));
         writer
     }
 
+    /// Sends an entry of this node to the disk, and shows it to local reads without publishing it.
     fn write(&mut self, now: Now, key: SharedKey, value: SharedValue, out: &mut Outbox) {
         let stamp = out.stamp(now);
         out.record(StoreRecord::Shared(SharedWrite::new(key.clone(), stamp, value.clone())));
+
         self.index.update(&key, &value);
         self.latest.insert(key.clone(), (stamp, value.clone()));
         self.step_entries.push((key, stamp, value));
@@ -260,8 +317,11 @@ impl CrdtState {
 
 /// Returns an error if the number of names has reached the capacity.
 fn check_capacity(name_count: usize) -> Result<(), CoordinationError> {
-    let capacity = CrdtState::CAPACITY;
-    if name_count < capacity { Ok(()) } else { Err(CoordinationError::Full { capacity }) }
+    if name_count >= CrdtState::CAPACITY {
+        return Err(CoordinationError::Full { capacity: CrdtState::CAPACITY });
+    }
+
+    Ok(())
 }
 
 fn to_shared_value(entry: VariableEntry) -> SharedValue {

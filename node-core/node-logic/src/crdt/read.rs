@@ -1,4 +1,8 @@
 //! Reads of counters and variables, as known to this node.
+//!
+//! Each writer has its own entry for a name, and a read combines the entries of all writers. They
+//! come from the gossip, and from this node's own writes that still wait for the disk. A node
+//! therefore reads its own writes at once, and those of other nodes when they have arrived.
 
 use std::{collections::BTreeMap, ops::RangeInclusive};
 
@@ -19,7 +23,11 @@ impl CrdtState {
     /// Returns a counter, or `None` if it was never changed.
     #[must_use]
     pub fn find_counter(&self, counter: &Name, gossip: &GossipState) -> Option<CounterTotal> {
-        self.index.has_counter(counter).then(|| self.counter(counter, gossip))
+        if !self.index.has_counter(counter) {
+            return None;
+        }
+
+        Some(self.counter(counter, gossip))
     }
 
     /// Returns the names of all counters.
@@ -33,8 +41,10 @@ impl CrdtState {
         if !self.index.has_variable(variable) {
             return None;
         }
+
         let entries = self.variable_entries(variable, gossip);
-        Some((entries.read()?, entries.version()))
+        let merged = entries.read()?;
+        Some((merged, entries.version()))
     }
 
     /// Returns the names of all variables ever written, including removed variables.
@@ -53,37 +63,51 @@ impl CrdtState {
         self.locals.iter()
     }
 
+    /// Sums the entries of all writers of a counter.
     pub(super) fn counter(&self, counter: &Name, gossip: &GossipState) -> CounterTotal {
-        let key = |writer| SharedKey::Tally(counter.clone(), writer);
-        let entries = self.entries(key(WriterId::FIRST)..=key(WriterId::LAST), gossip);
-        entries.into_values().filter_map(counter_entry).collect()
+        let first = SharedKey::Tally(counter.clone(), WriterId::FIRST);
+        let last = SharedKey::Tally(counter.clone(), WriterId::LAST);
+
+        self.entries(first..=last, gossip).into_values().filter_map(counter_entry).collect()
     }
 
+    /// Collects the entries of all writers of a variable.
     pub(super) fn variable_entries(
         &self,
         variable: &Name,
         gossip: &GossipState,
     ) -> VariableEntries {
-        let key = |writer| SharedKey::Variable(variable.clone(), writer);
-        let entries = self.entries(key(WriterId::FIRST)..=key(WriterId::LAST), gossip);
-        let entry = |(key, value): (&SharedKey, &SharedValue)| {
-            Some((*key.writer()?, variable_entry(value)?.clone()))
-        };
-        VariableEntries(entries.into_iter().filter_map(entry).collect())
+        let first = SharedKey::Variable(variable.clone(), WriterId::FIRST);
+        let last = SharedKey::Variable(variable.clone(), WriterId::LAST);
+
+        let mut by_writer = BTreeMap::new();
+        for (key, value) in self.entries(first..=last, gossip) {
+            if let Some(writer) = key.writer()
+                && let Some(entry) = variable_entry(value)
+            {
+                by_writer.insert(*writer, entry.clone());
+            }
+        }
+
+        VariableEntries { by_writer }
     }
 
     /// Returns the entry of this node for a counter.
     pub(super) fn own_counter_entry(&self, counter: &Name, gossip: &GossipState) -> CounterEntry {
-        let Some(since) = self.since else { return CounterEntry::default() };
-        let key = SharedKey::Tally(counter.clone(), WriterId { node: self.me, since });
-        let latest = self.latest.get(&key).map(|(_, value)| value);
-        latest.or_else(|| gossip.shared().get(&key)).and_then(counter_entry).unwrap_or_default()
+        let Some(writer) = self.own_id() else { return CounterEntry::default() };
+        let key = SharedKey::Tally(counter.clone(), writer);
+
+        let value = match self.latest.get(&key) {
+            Some((_stamp, pending)) => Some(pending),
+            None => gossip.shared().get(&key),
+        };
+        value.and_then(counter_entry).unwrap_or_default()
     }
 
     /// Returns the bytes that another write by this node would free.
     pub(super) fn own_bytes(&self, entries: &VariableEntries) -> usize {
-        let own_id = self.since.map(|since| WriterId { node: self.me, since });
-        own_id.and_then(|own_id| entries.0.get(&own_id)).map_or(0, VariableEntry::bytes)
+        let Some(writer) = self.own_id() else { return 0 };
+        entries.by_writer.get(&writer).map_or(0, VariableEntry::bytes)
     }
 
     /// Returns the entries in a key range, including pending entries of this node.
@@ -93,8 +117,12 @@ impl CrdtState {
         gossip: &'a GossipState,
     ) -> BTreeMap<&'a SharedKey, &'a SharedValue> {
         let mut entries: BTreeMap<_, _> = gossip.shared().range(keys.clone()).collect();
-        let latest = self.latest.range(keys);
-        entries.extend(latest.map(|(key, (_, value))| (key, value)));
+
+        // A pending entry is newer than the published entry under the same key.
+        for (key, (_stamp, pending)) in self.latest.range(keys) {
+            entries.insert(key, pending);
+        }
+
         entries
     }
 }

@@ -1,4 +1,7 @@
 //! API views of CRDT counters and variables.
+//!
+//! The API uses the same view types as for the counters and variables that go through Raft, and
+//! tells them apart by their scope. The variables here keep no history.
 
 use covey_cluster_logic::coordination::{ConflictView, CounterView, VariableView};
 use covey_types::{
@@ -15,10 +18,9 @@ impl CounterTotal {
     /// Creates the view of a counter.
     #[must_use]
     pub fn view(self, name: &Name) -> CounterView {
-        let scope = ReplicationScope::Global;
         CounterView {
             name: name.clone(),
-            scope,
+            scope: ReplicationScope::Global,
             value: self.value.to_string(),
             version: self.changes,
         }
@@ -29,19 +31,26 @@ impl MergedValue {
     /// Creates the view of a variable at its version on this node.
     #[must_use]
     pub fn view(self, name: &Name, version: u64) -> Option<VariableView> {
-        let by = self.writes.last().map(|(writer, _)| writer.node)?;
-        let is_conflict = self.writes.len() > 1;
-        let conflict =
-            self.writes.into_iter().filter(|_| is_conflict).filter_map(|(writer, write)| {
-                Some(ConflictView { value: write.value?, by: writer.node, at: write.at.0 })
-            });
+        let (latest_writer, _) = self.writes.last()?;
+        let by = latest_writer.node;
+
+        // Concurrent writes are listed even if the strategy has merged them into one value.
+        let mut conflict = Vec::new();
+        if self.writes.len() > 1 {
+            for (writer, write) in self.writes {
+                let Some(value) = write.value else { continue };
+                let (at, _counter) = write.at;
+                conflict.push(ConflictView { value, by: writer.node, at });
+            }
+        }
+
         Some(VariableView {
             name: name.clone(),
             scope: ReplicationScope::Global,
             value: self.value,
             version,
             by,
-            conflict: conflict.collect(),
+            conflict,
             terms: self.merge.terms,
             strategy: Some(self.merge.strategy),
             history: Vec::new(),

@@ -1,4 +1,9 @@
 //! Commands by which a user decides about an agent's data.
+//!
+//! Some decisions can lose data, so the cluster leaves them to a person (D1, D4). One is to stop
+//! waiting for the *holder*, the node that used the folder last. The other is to delete a *tip*, a
+//! snapshot from which no other snapshot descends. Both commands are checked against the *lineage*,
+//! the ancestry of the agent's snapshots on all members.
 
 use std::sync::Arc;
 
@@ -30,19 +35,24 @@ impl DataService {
         out: &mut Outbox,
     ) -> Result<(), DataError> {
         let lineage = Lineage::of(&name, view);
-        let (DataGate::Awaits(node), Some(version)) = (lineage.gate(), lineage.head_version())
-        else {
+        let DataGate::Awaits(node) = lineage.gate() else {
+            return Err(DataError::NotWaiting { name });
+        };
+        let Some(version) = lineage.head_version() else {
             return Err(DataError::NotWaiting { name });
         };
 
+        // A stack with original folders cannot continue elsewhere without a snapshot (D6).
         if lineage.needs_originals() {
             return Err(DataError::NoCopy { name });
         }
 
-        // No holder is known of first files whose record has never arrived.
+        // If the record of the agent's first files never arrived, no holder is known. The awaited
+        // node then counts as the first holder.
         let origin = Holder { set: version.set, node, term: 0, round: 0, state: HolderState::Open };
         let holder = lineage.holder().unwrap_or(&origin);
         self.touch(view.now, &name).holder = Some(restate(holder, HolderState::Lost(version)));
+
         out.event_by(actor, EventKind::DataLossAccepted { name, node });
         Ok(())
     }
@@ -64,14 +74,21 @@ impl DataService {
         else {
             return Err(DataError::NotDiscardable { name, id });
         };
-        let kept_version = lineage.head_version().filter(|_| lineage.is_current(&tip.version));
+
+        // In a conflict, both sides may share ancestors, which the surviving side still needs.
+        let kept_version =
+            if lineage.is_current(&tip.version) { lineage.head_version() } else { None };
+
+        // The list is bounded, so the oldest entries make room for the new entry.
         let mut entries = discarded(view.gossip, &name).to_vec();
-        entries.drain(..entries.len().saturating_sub(Discarded::CAPACITY - 1));
+        let excess = entries.len().saturating_sub(Discarded::CAPACITY - 1);
+        entries.drain(..excess);
         entries.push(Discarded { version: tip.version.clone(), kept: kept_version });
         out.write_shared(
             SharedKey::Discarded(name.clone()),
             SharedValue::Discarded(Arc::new(entries)),
         );
+
         out.event_by(actor, EventKind::DataDiscarded { name, snapshot: id });
         Ok(())
     }

@@ -1,4 +1,9 @@
 //! Data of one agent on this node.
+//!
+//! The runner does the work on the disk, and reports the agent's catalog after each operation.
+//! `LocalData` keeps the latest report, paces further operations, and builds the record that other
+//! members see. The *holder* is the node that used the folder last, a *tip* is a snapshot without a
+//! descendant, and a *way back* is a snapshot from before an update, kept for a rollback.
 
 use std::{collections::VecDeque, sync::Arc, time::Duration};
 
@@ -10,13 +15,13 @@ use covey_types::{
 
 use crate::records::{DataRecord, SpecVersion};
 
-/// Catalog of one agent as the host reported it, and the state of this node's work on it.
+/// Catalog of one agent as the runner reported it, and the state of this node's work on it.
 #[derive(Debug, Default)]
 pub(super) struct LocalData {
     pub(super) catalog: Arc<Catalog>,
-    /// Latest known holder; ahead of the catalog until the host has written it.
+    /// Latest known holder; ahead of the catalog until the runner has written it.
     pub(super) holder: Option<Holder>,
-    /// Versions of the open folder, oldest first, each with the last time at which the host
+    /// Versions of the open folder, oldest first, each with the last time at which the runner
     /// verified that the folder had this version.
     verified: VecDeque<(Version, Instant)>,
     /// Time of the last verification, while it is younger than [`Self::FRESH_TIME`].
@@ -35,7 +40,7 @@ pub(super) struct LocalData {
     way_back_at: Instant,
     /// Recent operations, each with the time from which it may be repeated.
     recent_operations: Vec<(DataOperation, Instant)>,
-    /// `true` if the host may keep files ready for a takeover.
+    /// `true` if the runner may keep files ready for a takeover.
     pub(super) is_standby: bool,
     /// Start of the wait for an absent holder.
     pub(super) waiting_since: Option<Instant>,
@@ -43,7 +48,7 @@ pub(super) struct LocalData {
     pub(super) provisional_since: Option<Instant>,
     /// Time from which the missing second copy is reported as a risk.
     pub(super) risk_from: Option<Instant>,
-    /// `true` while the host takes a step of a replacement.
+    /// `true` while the runner takes a step of a replacement.
     pub(super) is_replacing: bool,
     /// Id of the replacement whose latest step has failed, and the reason.
     pub(super) replacement_failure: Option<(u64, String)>,
@@ -68,14 +73,38 @@ impl LocalData {
         Self { catalog, holder, is_standby, fetch_at: Some(now), ..Self::default() }
     }
 
-    /// Applies a report of the host. Reports of concurrent operations arrive in any order.
+    /// Applies a report of the runner.
     pub(super) fn on_report(&mut self, now: Instant, report: DataReport) {
         let DataReport { catalog, outcome } = report;
+
+        self.on_outcome(now, outcome, &catalog);
+        if !self.is_fetching() {
+            self.is_fetching_way_back = false;
+        }
+
+        // Reports of concurrent operations arrive in any order, so the catalog may be outdated.
+        if catalog.revision >= self.catalog.revision {
+            if let Some(holder) = &catalog.holder {
+                self.adopt_holder(holder);
+            }
+            self.catalog = catalog;
+        }
+
+        // A failed snapshot no longer matters once its folder is gone.
+        if self.catalog.folder.is_none() {
+            self.failure = None;
+        }
+    }
+
+    /// Records how an operation ended. `catalog` is the catalog from the same report.
+    fn on_outcome(&mut self, now: Instant, outcome: DataOutcome, catalog: &Catalog) {
         match outcome {
             DataOutcome::Verified => {
                 self.failure = None;
                 self.fresh_since = Some(now);
+
                 if let Some(folder) = &catalog.folder {
+                    // Earlier verifications still count only for ancestors of this version.
                     let version = &folder.version;
                     self.verified
                         .retain(|(older, _)| older != version && version.descends_from(older));
@@ -85,13 +114,15 @@ impl LocalData {
             DataOutcome::SnapshotFailed(reason) => self.failure = Some(reason),
             // A node that cannot get an old snapshot still serves as the standby.
             DataOutcome::Unavailable | DataOutcome::Refused(_) if self.is_fetching_way_back => {
-                (self.fetch_at, self.way_back_at) = (Some(now), now + Self::REFUSAL_DURATION);
+                self.fetch_at = Some(now);
+                self.way_back_at = now + Self::REFUSAL_DURATION;
             }
             DataOutcome::Fetched => self.fetch_at = Some(now),
             DataOutcome::Unavailable => self.fetch_at = Some(now + Self::FETCH_PAUSE),
             DataOutcome::Refused(reason) => {
                 let until = now + Self::REFUSAL_DURATION;
-                (self.refusal, self.fetch_at) = (Some((reason, until)), Some(until));
+                self.refusal = Some((reason, until));
+                self.fetch_at = Some(until);
             }
             DataOutcome::ReplacementStep { id, failure } => {
                 self.is_replacing = false;
@@ -99,25 +130,19 @@ impl LocalData {
             }
             DataOutcome::HistoryShed(_) | DataOutcome::Done => {}
         }
-        self.is_fetching_way_back &= self.is_fetching();
-        if catalog.revision >= self.catalog.revision {
-            if let Some(holder) = &catalog.holder {
-                self.adopt_holder(holder);
-            }
-            self.catalog = catalog;
-        }
-        if self.catalog.folder.is_none() {
-            self.failure = None;
-        }
     }
 
-    /// Adopts a holder from the catalog if it supersedes the known one, or if the catalog has
+    /// Adopts a holder from the catalog if it supersedes the known holder, or if the catalog has
     /// switched to another data set.
     fn adopt_holder(&mut self, holder: &Holder) {
-        let is_new = Some(holder) != self.catalog.holder.as_ref();
-        if self.holder.as_ref().is_none_or(|known_holder| {
-            holder.supersedes(known_holder) || is_new && known_holder.set != holder.set
-        }) {
+        let Some(known_holder) = &self.holder else {
+            self.holder = Some(holder.clone());
+            return;
+        };
+
+        let is_new_in_catalog = Some(holder) != self.catalog.holder.as_ref();
+        let has_switched_set = is_new_in_catalog && known_holder.set != holder.set;
+        if holder.supersedes(known_holder) || has_switched_set {
             self.holder = Some(holder.clone());
         }
     }
@@ -133,45 +158,57 @@ impl LocalData {
     /// Returns the record to publish; `None` if this node knows nothing about the data.
     pub(super) fn record(&self) -> Option<DataRecord> {
         let folder = self.catalog.folder.clone();
-        let is_watched =
-            self.failure.is_none() && folder.as_ref().is_some_and(|folder| folder.is_open());
-        let is_tip =
-            |content: &ContentId| self.catalog.tips().any(|tip| tip.files.content == *content);
+
+        // The node can vouch for a version only while the folder is open and its snapshots succeed.
+        let is_open = folder.as_ref().is_some_and(|folder| folder.is_open());
+        let is_watched = is_open && self.failure.is_none();
+        let current = match self.verified.front() {
+            Some((oldest_version, _)) if is_watched => Some(oldest_version.clone()),
+            _ => None,
+        };
+
+        let ways_back = self.catalog.ways_back().take(SpecVersion::CAPACITY.into());
         let record = DataRecord {
             holder: self.holder.clone(),
             tips: self.catalog.tips().cloned().collect(),
-            current: self
-                .verified
-                .front()
-                .filter(|_| is_watched)
-                .map(|(version, _)| version.clone()),
+            current,
             folder,
-            ways_back: self
-                .catalog
-                .ways_back()
-                .take(SpecVersion::CAPACITY.into())
-                .cloned()
-                .collect(),
+            ways_back: ways_back.cloned().collect(),
             is_unverified: is_watched && self.fresh_since.is_none(),
-            damaged: self.damaged.iter().copied().filter(is_tip).collect(),
+            damaged: self.damaged.iter().copied().filter(|content| self.is_tip(content)).collect(),
             stashed: self.catalog.stashed.iter().cloned().collect(),
             failure: self.failure.clone(),
             refusal: self.refusal.as_ref().map(|(reason, _)| reason.clone()),
             replacement: self.catalog.replacement,
         };
-        (record != DataRecord::default()).then_some(record)
+
+        if record == DataRecord::default() { None } else { Some(record) }
+    }
+
+    /// Returns `true` if `content` holds the files of a tip.
+    fn is_tip(&self, content: &ContentId) -> bool {
+        self.catalog.tips().any(|tip| tip.files.content == *content)
     }
 
     /// Begins a fetch; returns `false` if one is in progress, or failed a moment ago.
     pub(super) fn begin_fetch(&mut self, now: Instant) -> bool {
-        self.fetch_at.take_if(|at| *at <= now).is_some()
+        let Some(fetch_at) = self.fetch_at else { return false };
+        if now < fetch_at {
+            return false;
+        }
+
+        self.fetch_at = None;
+        true
     }
 
     /// Like [`Self::begin_fetch`], for a snapshot from before an update.
     pub(super) fn begin_way_back_fetch(&mut self, now: Instant) -> bool {
-        let has_begun = self.way_back_at <= now && self.begin_fetch(now);
-        self.is_fetching_way_back |= has_begun;
-        has_begun
+        if now < self.way_back_at || !self.begin_fetch(now) {
+            return false;
+        }
+
+        self.is_fetching_way_back = true;
+        true
     }
 
     /// Returns `true` during a fetch.
@@ -181,13 +218,11 @@ impl LocalData {
 
     /// Records the request of an operation; returns `false` if it was requested recently.
     pub(super) fn begin_operation(&mut self, now: Instant, operation: &DataOperation) -> bool {
-        let is_new = self
-            .recent_operations
-            .iter()
-            .all(|(recent_operation, _)| recent_operation != operation);
-        if is_new {
-            self.recent_operations.push((operation.clone(), now + Self::RETRY_INTERVAL));
+        if self.recent_operations.iter().any(|(recent, _)| recent == operation) {
+            return false;
         }
-        is_new
+
+        self.recent_operations.push((operation.clone(), now + Self::RETRY_INTERVAL));
+        true
     }
 }

@@ -1,4 +1,11 @@
-//! State machine of the data service: reconciles the catalogs of this node with those of the members.
+//! State machine of the data service, which reconciles this node's catalogs with the members'.
+//!
+//! The *host* is the part of the node that owns the files; it reports a *catalog* of each agent's
+//! folder and snapshots. The records of all members form the agent's *lineage*, which names the
+//! *holder* (the node that used the folder last) and the *head* (the snapshot to continue from).
+//! Inputs mark agents as dirty, and `advance` then decides what the host has to do for each, such
+//! as fetching a snapshot of which this node is a *keeper*, one of the two nodes meant to store it.
+//! Labels such as D1 refer to the invariants in the parent module.
 
 mod copies;
 mod originals;
@@ -13,7 +20,7 @@ use covey_types::{
     ContentId,
     agent::{
         AgentPhase, AgentSpec, AgentState, Catalog, DataFolder, DataOperation, DataOutcome,
-        DataReport, DataStart, Holder, HolderState,
+        DataReport, DataStart, HolderState,
     },
     event::EventKind,
     ids::{Epoch, Name, NodeId},
@@ -52,6 +59,7 @@ pub struct DataService {
     synced: BTreeSet<NodeId>,
     /// `true` from a sweep until its evaluations are done.
     is_sweeping: bool,
+    /// Time at which the next sweep is due.
     sweep_at: Instant,
 }
 
@@ -82,9 +90,12 @@ impl DataService {
     /// Creates the service with the catalogs on the disk.
     #[must_use]
     pub fn new(now: Now, me: NodeId, catalogs: Vec<(Name, Arc<Catalog>)>) -> Self {
-        let local = |(name, catalog)| (name, LocalData::new(now.at, catalog));
-        let agents: BTreeMap<Name, LocalData> = catalogs.into_iter().map(local).collect();
+        let agents: BTreeMap<Name, LocalData> = catalogs
+            .into_iter()
+            .map(|(name, catalog)| (name, LocalData::new(now.at, catalog)))
+            .collect();
         let dirty = agents.keys().cloned().collect();
+
         Self { me, agents, dirty, synced: BTreeSet::new(), is_sweeping: false, sweep_at: now.at }
     }
 
@@ -98,7 +109,10 @@ impl DataService {
                 self.expect_first_data(name, view);
             }
         }
-        self.agents.iter().for_each(|(name, local)| publish(name, local, out));
+
+        for (name, local) in &self.agents {
+            publish(name, local, out);
+        }
     }
 
     /// Handles a report of the host.
@@ -106,14 +120,18 @@ impl DataService {
         if let DataOutcome::HistoryShed(count) = report.outcome {
             out.event(EventKind::DataHistoryShed { name: name.clone(), count });
         }
+
         let local = self.touch(now, name);
         local.on_report(now.at, report);
         publish(name, local, out);
     }
 
-    /// Records the damaged trees of the content store; the next sweep publishes those of tips.
+    /// Records the damaged trees of the blob store. The next sweep publishes any damage to a tip,
+    /// that is, to a snapshot without a descendant.
     pub fn on_damage(&mut self, damaged: &[ContentId]) {
-        self.agents.values_mut().for_each(|local| damaged.clone_into(&mut local.damaged));
+        for local in self.agents.values_mut() {
+            damaged.clone_into(&mut local.damaged);
+        }
     }
 
     /// Returns the data of an agent, and marks it for evaluation.
@@ -122,11 +140,15 @@ impl DataService {
         self.agents.entry(name.clone()).or_insert_with(|| LocalData::new(now.at, Arc::default()))
     }
 
-    /// Follows the instances of an agent that began with files, so that a wait for them is reported.
+    /// Starts to track the instances of an agent that was created with files, so that a wait for
+    /// these files is reported.
     fn expect_first_data(&mut self, name: &Name, view: LocalView<'_>) {
-        let agent = stored_agent(view.gossip, name).filter(|(_, intent)| intent.has_first_data);
-        for instance in agent.iter().flat_map(|(spec, _)| spec.instances()) {
-            self.touch(view.now, &instance);
+        if let Some((spec, intent)) = stored_agent(view.gossip, name)
+            && intent.has_first_data
+        {
+            for instance in spec.instances() {
+                self.touch(view.now, &instance);
+            }
         }
     }
 
@@ -158,17 +180,22 @@ impl DataService {
             InternalEvent::AgentAwaitsData(spec, epoch) => {
                 self.provide_data(spec, *epoch, view, out);
             }
-            InternalEvent::Synced(node) => drop(self.synced.insert(*node)),
+            InternalEvent::Synced(node) => {
+                self.synced.insert(*node);
+            }
             InternalEvent::LivenessChanged(node, liveness) => {
+                // The records of a member that returns may have changed during its absence.
                 if *liveness == Liveness::Present {
                     self.synced.remove(node);
                 }
                 self.dirty.extend(self.agents.keys().cloned());
             }
             InternalEvent::Resumed => {
+                // This node has slept: its records may be old, and sleep does not count as waiting.
                 self.synced.clear();
                 for local in self.agents.values_mut() {
-                    (local.waiting_since, local.provisional_since) = (None, None);
+                    local.waiting_since = None;
+                    local.provisional_since = None;
                 }
             }
             _ => {}
@@ -181,57 +208,85 @@ impl DataService {
     /// start the agent, or another version may be in effect. In that case the instance is released.
     fn provide_data(&self, spec: &AgentSpec, epoch: Epoch, view: LocalView<'_>, out: &mut Outbox) {
         let name = &spec.name;
-        let released = InternalEvent::AgentReleased(name.clone());
         let lineage = Lineage::of(name, view);
-        let desired =
-            desired_state(view.gossip, name).filter(|desired| !needs_restart(spec, desired.spec));
-        // The containers of a stack may still run, after a restart of this node or in an update.
-        let is_continued = spec.outlives_node() && lineage.gate() == DataGate::Closing(self.me);
-        let start =
-            if is_continued { lineage.continuation_on(self.me) } else { lineage.start_on(self.me) };
-        let Some((mut start, desired)) = start.zip(desired) else {
-            return out.internal_event(released);
+        let Some(start) = self.plan_start(spec, &lineage, view, out) else {
+            out.internal_event(InternalEvent::AgentReleased(name.clone()));
+            return;
         };
-        if let Some(update) = Update::of(view.gossip, &desired.spec.name) {
-            update.prepare_data(view.now.wall, name, &mut start);
-            update.label_late_data(view.now.wall, &lineage, &mut start);
-            if rollback::cancel_if_lost(name, &start, &lineage, view, out) {
-                return out.internal_event(released);
-            }
-            // The folder has changes that are in no snapshot, so a trial could not be undone.
-            if start.trial.is_some() && lineage.gate() != DataGate::Open && !is_continued {
-                update
-                    .verdict(name, "not started, because snapshots of its data fail")
-                    .publish(out);
-                return out.internal_event(released);
-            }
-            // The changes of a failed trial are in no snapshot, so they cannot be set aside yet.
-            // The host refuses an undo without a snapshot.
-            let own_trial = self.agents.get(name).and_then(|local| local.catalog.trial);
-            if lineage.gate() != DataGate::Open
-                && own_trial.is_some_and(|trial| update.undoes(name, trial.update))
-            {
-                start.snapshot = None;
-                start.undoes_trial = true;
-            }
-            // An undo needs the last snapshot, for which all services stop.
-            if is_continued && start.undoes_trial {
-                return out.internal_event(released);
-            }
-        }
-        adopt_written_files(&mut start, &desired, view);
-        let is_lost = |holder: &Holder| {
-            matches!(holder.state, HolderState::Open | HolderState::Lost(_))
-                && !view.membership.is_present(holder.node)
-        };
+
+        // The holder vanished without closing its folder, so people are told how old the data is.
         if let Some(snapshot) = &start.snapshot
-            && lineage.holder().is_some_and(is_lost)
+            && let Some(holder) = lineage.holder()
+            && matches!(holder.state, HolderState::Open | HolderState::Lost(_))
+            && !view.membership.is_present(holder.node)
         {
             let age_ms = view.now.wall.0.saturating_sub(snapshot.taken.0);
             out.event(EventKind::DataRestored { name: name.clone(), node: snapshot.node, age_ms });
         }
+
         let state = Some(AgentState::from(&start));
         out.effect(Effect::RestoreAgent { name: name.clone(), epoch, state });
+    }
+
+    /// Returns the data with which an instance starts here; `None` if it must not start.
+    ///
+    /// If the state of the data makes an update impossible, the failure of the update is published.
+    fn plan_start(
+        &self,
+        spec: &AgentSpec,
+        lineage: &Lineage<'_>,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) -> Option<DataStart> {
+        let name = &spec.name;
+        let desired = desired_state(view.gossip, name)?;
+        if needs_restart(spec, desired.spec) {
+            return None;
+        }
+
+        // The containers of a stack may still run, after a restart of this node or in an update.
+        let is_continued = spec.outlives_node() && lineage.gate() == DataGate::Closing(self.me);
+        let mut start = if is_continued {
+            lineage.continuation_on(self.me)?
+        } else {
+            lineage.start_on(self.me)?
+        };
+
+        if let Some(update) = Update::of(view.gossip, &desired.spec.name) {
+            update.prepare_data(view.now.wall, name, &mut start);
+            update.label_late_data(view.now.wall, lineage, &mut start);
+            if rollback::cancel_if_lost(name, &start, lineage, view, out) {
+                return None;
+            }
+
+            // A trial could not be undone if the folder has changes that are in no snapshot.
+            let has_unsaved_changes = lineage.gate() != DataGate::Open;
+            if start.trial.is_some() && has_unsaved_changes && !is_continued {
+                update
+                    .verdict(name, "not started, because snapshots of its data fail")
+                    .publish(out);
+                return None;
+            }
+
+            // The changes of a failed trial are in no snapshot, so they cannot be set aside yet.
+            // The host refuses an undo without a snapshot.
+            if has_unsaved_changes
+                && let Some(local) = self.agents.get(name)
+                && let Some(trial) = local.catalog.trial
+                && update.undoes(name, trial.update)
+            {
+                start.snapshot = None;
+                start.undoes_trial = true;
+            }
+
+            // An undo needs the last snapshot, for which all services stop.
+            if is_continued && start.undoes_trial {
+                return None;
+            }
+        }
+
+        adopt_written_files(&mut start, &desired, view);
+        Some(start)
     }
 
     /// Marks all agents for evaluation when a sweep is due.
@@ -246,7 +301,7 @@ impl DataService {
     /// Returns the time at which [`Self::on_timeout`] is due.
     #[must_use]
     pub fn next_timeout(&self) -> Option<Instant> {
-        (!self.agents.is_empty()).then_some(self.sweep_at + TIMER_SLACK)
+        if self.agents.is_empty() { None } else { Some(self.sweep_at + TIMER_SLACK) }
     }
 
     /// Evaluates the agents whose data may have changed.
@@ -255,16 +310,18 @@ impl DataService {
         if self.dirty.is_empty() {
             return;
         }
+
+        let me = self.me;
         let candidates = supervision.candidates(view);
-        let mut unsynced = BTreeSet::new();
-        for name in std::mem::take(&mut self.dirty) {
-            let Some(local) = self.agents.get_mut(&name) else { continue };
+        let dirty = std::mem::take(&mut self.dirty);
+        let mut unsynced_holders = BTreeSet::new();
+
+        for name in &dirty {
+            let Some(local) = self.agents.get_mut(name) else { continue };
             let desired =
-                desired_state(view.gossip, &name).filter(|desired| desired.spec.data.is_some());
-            let lineage = Lineage::of(&name, view);
-            let me = self.me;
-            let name = &name;
-            let candidates = &candidates[..];
+                desired_state(view.gossip, name).filter(|desired| desired.spec.data.is_some());
+            let lineage = Lineage::of(name, view);
+
             let holder = lineage.holder().map(|holder| holder.node);
             let is_informed = holder.is_some_and(|node| self.synced.contains(&node));
             if is_sweeping
@@ -272,10 +329,18 @@ impl DataService {
                 && let Some(node) = holder
                 && node != me
             {
-                unsynced.insert(node);
+                unsynced_holders.insert(node);
             }
-            let evaluation =
-                Evaluation { me, name, desired, lineage, is_informed, candidates, view };
+
+            let evaluation = Evaluation {
+                me,
+                name,
+                desired,
+                lineage,
+                is_informed,
+                candidates: &candidates,
+                view,
+            };
             evaluation.update_local(local);
             if supervision.is_settled() && !supervision.is_leaving() {
                 evaluation.decide_holder(local, is_sweeping);
@@ -284,21 +349,20 @@ impl DataService {
             if supervision.is_settled() {
                 replacement::advance(me, name, local, &evaluation.lineage, view, out);
             }
+
             let record = local.record();
             if record.as_ref() != data_record(view.gossip, me, name) {
                 publish(name, local, out);
-            } else if record.is_none()
-                && !local.is_fetching()
-                && !local.is_replacing
-                && local.waiting_since.is_none()
-                && open_order(view.gossip, name).is_none()
-                && evaluation.lineage.present().next().is_none()
-            {
+            } else if record.is_none() && evaluation.has_nothing_to_track(local) {
                 self.agents.remove(name);
             }
         }
-        for node in unsynced.into_iter().filter(|node| view.membership.is_present(*node)) {
-            out.internal_event(InternalEvent::Outdated(node));
+
+        // A takeover needs current records of the holder, so they are requested while it is there.
+        for node in unsynced_holders {
+            if view.membership.is_present(node) {
+                out.internal_event(InternalEvent::Outdated(node));
+            }
         }
     }
 
@@ -309,41 +373,52 @@ impl DataService {
     #[must_use]
     pub fn is_handed_over(&self, supervision: &Supervision, view: LocalView<'_>) -> bool {
         let candidates = supervision.candidates(view);
-        self.agents.iter().all(|(name, local)| {
+
+        for (name, local) in &self.agents {
             let lineage = Lineage::of(name, view);
-            let Some((desired, head)) = desired_state(view.gossip, name).zip(lineage.head()) else {
-                return true;
-            };
-            let other_keepers = keepers(head, &desired, &lineage, &candidates, view);
-            let mut other_keepers =
-                other_keepers.into_iter().filter(|node| *node != self.me).peekable();
-            let sources = lineage.sources(&head.version);
-            let is_up_to_date = |node: NodeId| {
-                lineage.record(node).is_some_and(|record| {
+            let Some(desired) = desired_state(view.gossip, name) else { continue };
+            let Some(head) = lineage.head() else { continue };
+
+            let is_holder = local.holder.as_ref().is_some_and(|holder| holder.node == self.me);
+            let is_only_source = lineage.sources(&head.version) == [self.me];
+            if !is_holder && !is_only_source {
+                continue;
+            }
+
+            let mut other_keepers = keepers(head, &desired, &lineage, &candidates, view);
+            other_keepers.retain(|node| *node != self.me);
+            let is_copied =
+                other_keepers.iter().filter_map(|node| lineage.record(*node)).any(|record| {
                     record.holder == local.holder
                         && record.tips.iter().any(|tip| tip.includes(head))
-                })
-            };
-            let is_holder = local.holder.as_ref().is_some_and(|holder| holder.node == self.me);
-            let depends_on_me = is_holder || sources == [self.me];
-            let has_other_keepers = other_keepers.peek().is_some();
-            if depends_on_me && has_other_keepers { other_keepers.any(is_up_to_date) } else { true }
-        })
+                });
+            if !other_keepers.is_empty() && !is_copied {
+                return false;
+            }
+        }
+
+        true
     }
 
-    /// Returns the agents whose head only this node stores, while a keeper that stays is fetching it.
+    /// Returns the agents whose head only this node stores, while a keeper that stays fetches it.
     #[must_use]
     pub fn outgoing_copies(&self, supervision: &Supervision, view: LocalView<'_>) -> Vec<Name> {
         let mut candidates = supervision.candidates(view);
         candidates.retain(|candidate| candidate.node != self.me && !candidate.cordoned);
-        let is_outgoing = |name: &&Name| {
+
+        let mut outgoing = Vec::new();
+        for name in self.agents.keys() {
             let lineage = Lineage::of(name, view);
-            desired_state(view.gossip, name).zip(lineage.head()).is_some_and(|(desired, head)| {
-                lineage.sources(&head.version) == [self.me]
-                    && !keepers(head, &desired, &lineage, &candidates, view).is_empty()
-            })
-        };
-        self.agents.keys().filter(is_outgoing).cloned().collect()
+            if let Some(desired) = desired_state(view.gossip, name)
+                && let Some(head) = lineage.head()
+                && lineage.sources(&head.version) == [self.me]
+                && !keepers(head, &desired, &lineage, &candidates, view).is_empty()
+            {
+                outgoing.push(name.clone());
+            }
+        }
+
+        outgoing
     }
 
     /// Returns the revision of an agent's catalog on this node.
@@ -363,33 +438,48 @@ impl DataService {
         let local = self.agents.get(name)?;
         let lineage = Lineage::of(name, view);
         let mut status = DataStatus::from_lineage(&lineage);
-        let has_lasted = |since: Option<Instant>, time| {
-            since.is_some_and(|start| view.now.at.since(start) >= time)
-        };
+        status.wait = Self::overdue_wait(name, local, &lineage, view);
+
+        // The last snapshot of an agent that has just stopped needs time to reach a second node.
         let is_running = lineage.holder().is_some_and(|holder| holder.state == HolderState::Open);
         let is_in_copy_grace =
             !is_running && local.risk_from.is_none_or(|risk_from| view.now.at < risk_from);
         if is_in_copy_grace && matches!(status.risk, Some(DataRisk::NoSecondCopy { .. })) {
             status.risk = None;
         }
-        let desired = desired_state(view.gossip, name).filter(|desired| desired.intent.run);
-        let folder = desired.as_ref().and_then(|desired| desired.spec.data.as_ref());
-        if let (DataGate::Awaits(holder), Some(folder)) = (lineage.gate(), folder) {
-            let loss = desired.as_ref().and_then(|desired| holder_loss(view, desired, holder));
-            let is_wait_overdue = match loss {
-                Some(Loss::Announced) => has_lasted(local.waiting_since, Self::TAKEOVER_GRACE),
-                Some(Loss::Seen { silent_for }) => {
-                    silent_for >= takeover_wait(folder) + Self::TAKEOVER_GRACE
-                }
-                Some(Loss::Unseen) | None => has_lasted(local.waiting_since, Self::COPY_GRACE),
-            };
-            status.wait = is_wait_overdue.then(|| DataWait {
-                holder,
-                offer: lineage.written_head().cloned(),
-                needs_holder: lineage.needs_originals(),
-            });
-        }
+
         Some(status)
+    }
+
+    /// Returns the wait of an agent for its absent holder, once the wait has outlasted the time in
+    /// which a takeover normally begins.
+    fn overdue_wait(
+        name: &Name,
+        local: &LocalData,
+        lineage: &Lineage<'_>,
+        view: LocalView<'_>,
+    ) -> Option<DataWait> {
+        let DataGate::Awaits(holder) = lineage.gate() else { return None };
+        let desired = desired_state(view.gossip, name).filter(|desired| desired.intent.run)?;
+        let folder = desired.spec.data.as_ref()?;
+
+        let waited = local.waiting_since.map_or(Duration::ZERO, |since| view.now.at.since(since));
+        let is_overdue = match holder_loss(view, &desired, holder) {
+            Some(Loss::Announced) => waited >= Self::TAKEOVER_GRACE,
+            Some(Loss::Seen { silent_for }) => {
+                silent_for >= takeover_wait(folder) + Self::TAKEOVER_GRACE
+            }
+            Some(Loss::Unseen) | None => waited >= Self::COPY_GRACE,
+        };
+        if !is_overdue {
+            return None;
+        }
+
+        Some(DataWait {
+            holder,
+            offer: lineage.written_head().cloned(),
+            needs_holder: lineage.needs_originals(),
+        })
     }
 
     /// Returns the agents whose data the loss of `node` would destroy, or set back by more than the
@@ -414,6 +504,7 @@ impl Evaluation<'_> {
         let lineage = &self.lineage;
         let folder = self.desired.as_ref().and_then(|desired| desired.spec.data.as_ref());
         local.expire(now, folder.map(DataFolder::max_loss).unwrap_or_default());
+
         if let Some(latest) = lineage.holder()
             && local
                 .holder
@@ -422,15 +513,24 @@ impl Evaluation<'_> {
         {
             local.holder = Some(latest.clone());
         }
-        let is_waiting = matches!(lineage.gate(), DataGate::Awaits(_));
-        local.waiting_since = is_waiting.then(|| local.waiting_since.unwrap_or(now));
-        let is_uncopied = lineage.present().any(|(node, _)| is_only_on(lineage, node));
-        let is_running = lineage.holder().is_some_and(|holder| holder.state == HolderState::Open);
-        let due = if is_running { now } else { now + DataService::COPY_GRACE };
+
+        if matches!(lineage.gate(), DataGate::Awaits(_)) {
+            local.waiting_since.get_or_insert(now);
+        } else {
+            local.waiting_since = None;
+        }
+
+        let lacks_second_copy = lineage.present().any(|(node, _)| is_only_on(lineage, node));
+        if !lacks_second_copy {
+            local.risk_from = None;
+            return;
+        }
+
         // The earlier time is kept, so that stopping the agent does not hide a risk that is already
         // reported behind a new grace time.
-        local.risk_from =
-            is_uncopied.then(|| local.risk_from.map_or(due, |risk_from| risk_from.min(due)));
+        let is_running = lineage.holder().is_some_and(|holder| holder.state == HolderState::Open);
+        let due = if is_running { now } else { now + DataService::COPY_GRACE };
+        local.risk_from = Some(local.risk_from.unwrap_or(due).min(due));
     }
 
     /// Changes the state of the holder: releases it, declares it lost, or refutes such a statement
@@ -439,30 +539,44 @@ impl Evaluation<'_> {
     /// A holder that is lost already is judged again only during a sweep. Otherwise members that
     /// reach different snapshots would contradict each other endlessly.
     fn decide_holder(&self, local: &mut LocalData, is_sweeping: bool) {
-        let holder = self.lineage.holder().filter(|holder| Some(*holder) == local.holder.as_ref());
-        let Some((desired, holder)) = self.desired.as_ref().zip(holder) else { return };
-        let LocalView { now, membership, .. } = self.view;
-        let own_folder =
-            local.catalog.folder.as_ref().filter(|_| self.phase() == Some(AgentPhase::Running));
-        if let Some(refuting_holder) =
-            own_folder.and_then(|folder| refutation(self.me, folder, holder, membership))
+        let Some(desired) = &self.desired else { return };
+        let Some(holder) = self.lineage.holder() else { return };
+        if local.holder.as_ref() != Some(holder) {
+            return;
+        }
+
+        // An instance that runs here disproves the claim that this node no longer holds the data.
+        if self.phase() == Some(AgentPhase::Running)
+            && let Some(folder) = &local.catalog.folder
+            && let Some(refuting_holder) = refutation(self.me, folder, holder, self.view.membership)
         {
             local.holder = Some(refuting_holder);
-        } else if let (HolderState::Closed(last), false) = (&holder.state, desired.intent.run) {
-            // The agent was stopped, and only a user can start it again, so the closed folder stays
-            // unchanged and can be released.
-            local.holder = Some(restate(holder, HolderState::Released(last.clone())));
-        } else if let Some(since) = local.waiting_since
-            && (is_sweeping || !matches!(holder.state, HolderState::Lost(_)))
-            && lease_hold(self.view, desired, holder.node).is_none()
-            && let Some(loss) = holder_loss(self.view, desired, holder.node)
+            return;
+        }
+
+        // Only a user can start a stopped agent again, so its closed folder stays unchanged and can
+        // be released.
+        if !desired.intent.run
+            && let HolderState::Closed(last) = &holder.state
         {
-            let evidence =
-                LossEvidence { loss, waited: now.at.since(since), is_informed: self.is_informed };
-            let state = verdict(&self.lineage, desired, evidence, self.view);
-            if let Some(state) = state.filter(|state| *state != holder.state) {
-                local.holder = Some(restate(holder, state));
-            }
+            local.holder = Some(restate(holder, HolderState::Released(last.clone())));
+            return;
+        }
+
+        // The remaining case is an agent that waits for an absent holder.
+        let Some(since) = local.waiting_since else { return };
+        let may_judge = is_sweeping || !matches!(holder.state, HolderState::Lost(_));
+        if !may_judge || lease_hold(self.view, desired, holder.node).is_some() {
+            return;
+        }
+        let Some(loss) = holder_loss(self.view, desired, holder.node) else { return };
+
+        let waited = self.view.now.at.since(since);
+        let evidence = LossEvidence { loss, waited, is_informed: self.is_informed };
+        if let Some(state) = verdict(&self.lineage, desired, evidence, self.view)
+            && state != holder.state
+        {
+            local.holder = Some(restate(holder, state));
         }
     }
 
@@ -473,68 +587,101 @@ impl Evaluation<'_> {
         supervision: &Supervision,
         out: &mut Outbox,
     ) {
-        let now = self.view.now;
         let catalog = Arc::clone(&local.catalog);
-        let is_in_use =
-            self.phase().is_some_and(|phase| phase.is_active() || phase == AgentPhase::Arriving);
         let mut operations = Vec::new();
-        if let Some(holder) =
-            local.holder.as_ref().filter(|holder| Some(*holder) != catalog.holder.as_ref())
+
+        if local.holder != catalog.holder
+            && let Some(holder) = &local.holder
         {
             operations.push(DataOperation::RecordHolder(holder.clone()));
         }
-        if let Some(folder) =
-            catalog.folder.as_ref().filter(|folder| !is_in_use && folder.is_open())
+
+        // An open folder that no instance uses still needs its last snapshot.
+        if let Some(folder) = &catalog.folder
+            && folder.is_open()
+            && !self.is_in_use()
             && !self.awaits_successor(&catalog, supervision)
         {
             operations.push(DataOperation::Close(folder.holder.clone()));
         }
+
         operations.extend(self.end_of_trial(&catalog));
         operations.extend(self.record_copies(&catalog));
         operations.extend(self.confirm_folder(local));
         let keeps_head = self.fetch_as_keeper(local, out);
+
         if supervision.is_settled() {
             operations.extend(self.settle_edits(&catalog, out));
-            let spare = spare_folder(self.me, &catalog, &self.lineage).filter(|_| !is_in_use);
-            operations.extend(spare.cloned().map(DataOperation::Retire));
-            let obsolete_ids = obsolete_snapshots(
-                self.me,
-                &catalog,
-                &self.lineage,
-                (!keeps_head).then_some(now.wall),
-            );
-            let is_empty = catalog.snapshots.is_empty() && catalog.folder.is_none();
-            if !obsolete_ids.is_empty() {
-                operations.push(DataOperation::Forget(obsolete_ids));
-            } else if is_empty && self.desired.is_none() && local.holder.is_some() {
-                // Nothing is left of a removed agent. An empty `Forget` lets the host forget the
-                // holder too, and replaces any request to record that holder.
-                local.holder = None;
-                operations = vec![DataOperation::Forget(Vec::new())];
-            }
-            // A folder leaves standby files behind when it is retired, and so does an instance
-            // whose move fails. The flag is set in advance, so that `EndStandby` cleans them up.
-            local.is_standby |= catalog.folder.is_some() || is_in_use;
-            let has_folder = catalog.folder.is_some() || local.is_fetching();
-            if local.is_standby && !keeps_head && !is_in_use && !has_folder {
-                local.is_standby = false;
-                let name = self.name.clone();
-                let operation = DataOperation::EndStandby;
-                out.effect(Effect::Data { name, operation });
-            }
+            self.plan_deletions(local, keeps_head, &mut operations);
+            self.update_standby(local, keeps_head, out);
         }
-        for operation in
-            operations.into_iter().filter(|operation| local.begin_operation(now.at, operation))
+
+        for operation in operations {
+            self.request(operation, local, out);
+        }
+    }
+
+    /// Adds the operations that delete the folder and the snapshots that this node no longer needs.
+    fn plan_deletions(
+        &self,
+        local: &mut LocalData,
+        keeps_head: bool,
+        operations: &mut Vec<DataOperation>,
+    ) {
+        let catalog = &local.catalog;
+        if !self.is_in_use()
+            && let Some(version) = spare_folder(self.me, catalog, &self.lineage)
         {
-            if let DataOperation::Retire(version) = &operation
-                && let Some(conflict) = self.lineage.conflicts().find(|tip| tip.version == *version)
-            {
-                let name = self.name.clone();
-                let snapshot = conflict.id();
-                out.event(EventKind::DataConflicted { name, snapshot });
-            }
+            operations.push(DataOperation::Retire(version.clone()));
+        }
+
+        let former_keeper_at = if keeps_head { None } else { Some(self.view.now.wall) };
+        let obsolete_ids = obsolete_snapshots(self.me, catalog, &self.lineage, former_keeper_at);
+        let is_empty = catalog.snapshots.is_empty() && catalog.folder.is_none();
+
+        if !obsolete_ids.is_empty() {
+            operations.push(DataOperation::Forget(obsolete_ids));
+        } else if is_empty && self.desired.is_none() && local.holder.is_some() {
+            // Nothing is left of a removed agent. An empty `Forget` lets the host forget the holder
+            // too, and replaces any request to record that holder.
+            local.holder = None;
+            *operations = vec![DataOperation::Forget(Vec::new())];
+        }
+    }
+
+    /// Lets the host delete the files that it keeps ready for a takeover, once they are of no use.
+    fn update_standby(&self, local: &mut LocalData, keeps_head: bool, out: &mut Outbox) {
+        // A folder leaves standby files behind when it is retired, and so does an instance whose
+        // move fails. The flag is set in advance, so that `EndStandby` cleans them up.
+        if local.catalog.folder.is_some() || self.is_in_use() {
+            local.is_standby = true;
+            return;
+        }
+
+        if local.is_standby && !keeps_head && !local.is_fetching() {
+            local.is_standby = false;
+            let operation = DataOperation::EndStandby;
             out.effect(Effect::Data { name: self.name.clone(), operation });
         }
+    }
+
+    /// Passes an operation to the host, unless it was requested recently.
+    fn request(&self, operation: DataOperation, local: &mut LocalData, out: &mut Outbox) {
+        if !local.begin_operation(self.view.now.at, &operation) {
+            return;
+        }
+
+        // The changes of this folder survive only as a conflict, which people need to know.
+        if let DataOperation::Retire(version) = &operation
+            && let Some(conflict) = self.lineage.conflicts().find(|tip| tip.version == *version)
+        {
+            out.event(EventKind::DataConflicted {
+                name: self.name.clone(),
+                snapshot: conflict.id(),
+            });
+        }
+
+        out.effect(Effect::Data { name: self.name.clone(), operation });
     }
 
     /// Fetches the next missing snapshot of which this node is a keeper: the head or a conflict.
@@ -544,37 +691,57 @@ impl Evaluation<'_> {
         let Some(desired) = &self.desired else { return false };
         let lineage = &self.lineage;
         let head = self.lineage.head();
+
         let mut keeps_head = false;
         for tip in head.into_iter().chain(lineage.conflicts()) {
             if !keepers(tip, desired, lineage, self.candidates, self.view).contains(&self.me) {
                 continue;
             }
+
             let is_head = Some(tip) == head;
-            keeps_head |= is_head;
             if is_head {
+                keeps_head = true;
                 self.fetch_way_back(local, out);
             }
+
             let is_stored = local.catalog.tips().any(|own_tip| own_tip.includes(tip));
             if !is_stored && local.begin_fetch(self.view.now.at) {
                 // Only the head is also kept as standby files.
                 local.is_standby |= is_head;
-                let snapshot = tip.clone();
-                let sources = lineage.sources(&tip.version);
-                let snapshot = Box::new(snapshot);
-                let operation = DataOperation::Fetch { snapshot, sources, is_standby: is_head };
+                let operation = DataOperation::Fetch {
+                    snapshot: Box::new(tip.clone()),
+                    sources: lineage.sources(&tip.version),
+                    is_standby: is_head,
+                };
                 out.effect(Effect::Data { name: self.name.clone(), operation });
             }
         }
+
         keeps_head
     }
 
     /// Returns the operation that ends a passed trial, after which its first files may be deleted.
     fn end_of_trial(&self, catalog: &Catalog) -> Option<DataOperation> {
         let trial = catalog.trial?;
-        is_data_final(self.view.gossip, self.name, trial.update)
-            .then_some(DataOperation::EndTrial(trial.update))
+        let has_passed = is_data_final(self.view.gossip, self.name, trial.update);
+        if has_passed { Some(DataOperation::EndTrial(trial.update)) } else { None }
     }
 
+    /// Whether no work on the agent's data is under way, and no present member reports any data.
+    fn has_nothing_to_track(&self, local: &LocalData) -> bool {
+        !local.is_fetching()
+            && !local.is_replacing
+            && local.waiting_since.is_none()
+            && open_order(self.view.gossip, self.name).is_none()
+            && self.lineage.present().next().is_none()
+    }
+
+    /// Whether an instance on this node uses the folder, or is moving here.
+    fn is_in_use(&self) -> bool {
+        self.phase().is_some_and(|phase| phase.is_active() || phase == AgentPhase::Arriving)
+    }
+
+    /// Returns the phase of the agent's instance on this node.
     fn phase(&self) -> Option<AgentPhase> {
         status_of(self.view.gossip, self.me, self.name).map(|status| status.phase)
     }
@@ -588,13 +755,14 @@ fn adopt_written_files(start: &mut DataStart, desired: &DesiredState<'_>, view: 
 
     let versions = versions_of(view.gossip, &desired.spec.name);
     if versions.iter().any(|version| version.spec.has_temporary_folder()) {
-        // Older files are those of a removed agent with the same name.
+        // Any older files belong to a removed agent with the same name.
         start.adopts_since = versions.first().map(|first| first.written.wall);
         // No earlier version has used the folder, so a failed trial has nothing to undo.
         start.trial = None;
     }
 }
 
+/// Publishes this node's record about an agent's data, or withdraws it if nothing is left.
 fn publish(name: &Name, local: &LocalData, out: &mut Outbox) {
     let record = local.record().map(|record| NodeRecord::Data(Arc::new(record)));
     out.publish_record(NodeRecordKey::Data(name.clone()), record);

@@ -1,4 +1,8 @@
 //! Evidence that the data folder of an agent would survive the loss of a computer.
+//!
+//! The evidence comes from the agent's *lineage*: the snapshots that the members report, and the
+//! *holder*, which used the folder last. A folder counts as copied only if nothing speaks against
+//! it.
 
 use crate::{
     data_folders::{DataRisk, DataStatus},
@@ -39,6 +43,8 @@ impl Protection {
         }
 
         let Some(head) = lineage.head() else { return Some(Self::NoSnapshot) };
+
+        // Without a recent report from the holder, its folder may have changed since the snapshot.
         let lacks_holder = status.holder.is_some_and(|node| {
             lineage.gate() == DataGate::Closing(node) && lineage.record(node).is_none()
         });
@@ -46,6 +52,7 @@ impl Protection {
             return Some(Self::Lagging);
         }
 
+        // Conflicts need a second copy as much as the newest snapshot does.
         let mut versions = [head].into_iter().chain(lineage.conflicts()).map(|tip| &tip.version);
         match versions.find(|version| lineage.sources(version).len() < 2) {
             None => Some(Self::Copied),

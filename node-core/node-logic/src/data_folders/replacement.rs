@@ -1,14 +1,16 @@
 //! Replacement of an agent's files, as desired state.
 //!
-//! A person writes an order, and leaves the intent alone. The executor fetches the new files while
-//! the agent runs. Only then does supervision stop the agent, until the order has an outcome.
+//! A person who restores or replaces files writes an *order*, a shared value, and does not stop the
+//! agent. The order names its *executor*, usually the *holder* (the node that used the folder
+//! last), which fetches the new files while the agent runs. Only then does supervision stop the
+//! agent, until the executor has overwritten the order with its outcome.
 
 use std::{sync::Arc, time::Duration};
 
 use covey_types::{
     agent::{
-        AgentPhase, Catalog, DataOperation, DataStart, Replacement, ReplacementStage,
-        ReplacementStep, SnapshotCause,
+        AgentPhase, Catalog, DataOperation, Replacement, ReplacementStage, ReplacementStep,
+        SnapshotCause,
     },
     event::{EventKind, Excerpt},
     ids::{Name, NodeId},
@@ -21,8 +23,8 @@ use crate::{
     outbox::{Effect, Outbox},
     records::{ReplacementOrder, ReplacementRecord, SharedKey, SharedValue},
     supervision::{
-        DataGate, Lineage, LocalView, Update, check_exec, data_record, desired_state, has_lapsed,
-        name_of, open_order, replacement_of, status_of,
+        DataGate, DesiredState, Lineage, LocalView, Update, check_exec, data_record, desired_state,
+        has_lapsed, name_of, open_order, replacement_of, status_of,
     },
 };
 
@@ -45,7 +47,8 @@ pub enum ReplacementProgress {
 }
 
 impl DataService {
-    /// Orders a replacement from the holder, or without one from a node that may run the agent.
+    /// Orders a replacement. The holder executes it if present, otherwise a node that may store the
+    /// agent's data.
     pub(crate) fn order_replacement(
         actor: NodeId,
         name: Name,
@@ -71,30 +74,28 @@ impl DataService {
         view: LocalView<'_>,
     ) -> Result<ReplacementOrder, DataError> {
         let lineage = Lineage::of(&name, view);
-        let Some((desired, head)) = desired_state(view.gossip, &name).zip(lineage.head_version())
+        let (Some(desired), Some(head)) =
+            (desired_state(view.gossip, &name), lineage.head_version())
         else {
             return Err(DataError::NoFolder { name });
         };
         if let DataGate::Awaits(node) = lineage.gate() {
             return Err(DataError::HolderAbsent { name, node: title(node, view) });
         }
-        let is_present =
-            |node: &NodeId| view.roster.role(*node).is_some() && view.membership.is_present(*node);
-        if open_order(view.gossip, &name).is_some_and(|(_, order)| is_present(&order.executor)) {
+
+        // An order whose executor has vanished does not block a new order.
+        if let Some((_, order)) = open_order(view.gossip, &name)
+            && is_present_member(order.executor, view)
+        {
             return Err(DataError::InProgress { name });
         }
 
-        let holder = lineage.holder().map(|holder| (holder.node, holder.term));
-        let members = view.roster.iter().map(|(node, _)| node);
-        let keepers = desired.intent.pin.into_iter().chain([actor]).chain(members);
-        let keepers = keepers.filter(|node| may_have_state(&desired, *node, view));
-        let Some(executor) =
-            holder.map(|(node, _)| node).into_iter().chain(keepers).find(is_present)
-        else {
+        let Some(executor) = choose_executor(actor, &desired, &lineage, view) else {
             return Err(DataError::NoKeeper { name });
         };
         check_right(&name, executor, actor, view)?;
 
+        let holder = lineage.holder().map(|holder| (holder.node, holder.term));
         Ok(ReplacementOrder { replacement, executor, head, holder })
     }
 
@@ -116,28 +117,55 @@ impl DataService {
 
     /// Returns the progress of the replacement with the id `wanted`.
     pub(crate) fn progress(name: &Name, wanted: u64, view: LocalView<'_>) -> ReplacementProgress {
-        let stage_on = |node| data_record(view.gossip, node, name)?.replacement;
-        let applied = Some(ReplacementStage::Applied { id: wanted });
-        let is_applied = view.roster.iter().any(|(node, _)| stage_on(node) == applied);
+        let is_applied = view
+            .roster
+            .iter()
+            .filter_map(|(node, _)| data_record(view.gossip, node, name))
+            .any(|record| record.replacement == Some(ReplacementStage::Applied { id: wanted }));
 
         let executor = match replacement_of(view.gossip, name) {
             Some((_, ReplacementRecord::Ordered(order))) if order.replacement.id == wanted => {
                 order.executor
             }
             _ if is_applied => return ReplacementProgress::Done,
+            // The outcome has arrived ahead of the executor's record of the new files.
             Some((stamp, ReplacementRecord::Done { id, .. })) if *id == wanted => stamp.node,
             Some((_, ReplacementRecord::Failed { id, reason })) if *id == Some(wanted) => {
                 return ReplacementProgress::Failed(reason.as_str().to_owned());
             }
-            Some(_) | None => {
+            _ => {
                 return ReplacementProgress::Unknown("another command came in between".to_owned());
             }
         };
+
         if view.membership.is_present(executor) {
             return ReplacementProgress::Pending;
         }
         ReplacementProgress::Unknown(format!("{} is no longer reachable", title(executor, view)))
     }
+}
+
+/// Returns the first present member among the holder, the pinned node, `actor` and the other
+/// members. Apart from the holder, a node qualifies only if it may store the agent's data.
+fn choose_executor(
+    actor: NodeId,
+    desired: &DesiredState<'_>,
+    lineage: &Lineage<'_>,
+    view: LocalView<'_>,
+) -> Option<NodeId> {
+    if let Some(holder) = lineage.holder()
+        && is_present_member(holder.node, view)
+    {
+        return Some(holder.node);
+    }
+
+    let members = view.roster.iter().map(|(node, _)| node);
+    let mut candidates = desired.intent.pin.into_iter().chain([actor]).chain(members);
+    candidates.find(|node| may_have_state(desired, *node, view) && is_present_member(*node, view))
+}
+
+fn is_present_member(node: NodeId, view: LocalView<'_>) -> bool {
+    view.roster.role(node).is_some() && view.membership.is_present(node)
 }
 
 /// Takes the next step of the order that `me` executes, or writes its outcome.
@@ -152,9 +180,11 @@ pub(super) fn advance(
     if local.is_replacing {
         return;
     }
+
     let stage = local.catalog.replacement;
     let own_order = open_order(view.gossip, name).filter(|(_, order)| order.executor == me);
     let Some((signer, order)) = own_order else {
+        // Files that were prepared for an earlier order are no longer needed.
         if let Some(ReplacementStage::Prepared { id, .. }) = stage {
             let operation = DataOperation::AbandonReplacement(id);
             if local.begin_operation(view.now.at, &operation) {
@@ -165,17 +195,28 @@ pub(super) fn advance(
     };
 
     let id = order.replacement.id;
-    let restored = order.replacement.cause == SnapshotCause::Restored;
+    let is_rollback = order.replacement.fork.is_some();
     if stage == Some(ReplacementStage::Applied { id }) {
+        let restored = order.replacement.cause == SnapshotCause::Restored;
         out.event_by(signer, EventKind::DataReplaced { name: name.clone(), by: signer, restored });
-        let mut snapshots = local.catalog.snapshots.iter();
-        let result = snapshots.rfind(|own| own.node == me && own.cause == SnapshotCause::Restored);
-        let rollback = order.replacement.fork.and(result).map(|snapshot| snapshot.change);
-        return write(name.clone(), ReplacementRecord::Done { id, rollback }, out);
+
+        // A rollback names its result, so that a start can check that it has the restored files.
+        let result = local
+            .catalog
+            .snapshots
+            .iter()
+            .rfind(|snapshot| snapshot.node == me && snapshot.cause == SnapshotCause::Restored);
+        let rollback = if is_rollback { result.map(|snapshot| snapshot.change) } else { None };
+        write(name.clone(), ReplacementRecord::Done { id, rollback }, out);
+        return;
     }
 
-    let right = check_right(name, me, signer, view).map_err(|error| error.to_string());
-    match right.and_then(|()| next_step(name, order, local, lineage, view)) {
+    let next = match check_right(name, me, signer, view) {
+        Ok(()) => next_step(name, order, local, lineage, view),
+        Err(error) => Err(error.to_string()),
+    };
+
+    match next {
         Ok(None) => {}
         Ok(Some(step)) => {
             local.is_replacing = true;
@@ -183,7 +224,7 @@ pub(super) fn advance(
             out.effect(Effect::Data { name: name.clone(), operation });
         }
         Err(reason) => {
-            if order.replacement.fork.is_some() {
+            if is_rollback {
                 rollback::cancel(name, view, out);
             }
             fail(name.clone(), Some(id), &reason, out);
@@ -201,7 +242,9 @@ fn next_step(
     view: LocalView<'_>,
 ) -> Result<Option<ReplacementStep>, String> {
     let id = order.replacement.id;
-    if let Some((_, reason)) = local.replacement_failure.as_ref().filter(|(of, _)| *of == id) {
+    if let Some((failed_id, reason)) = &local.replacement_failure
+        && *failed_id == id
+    {
         return Err(reason.clone());
     }
     if has_lapsed(order, lineage) {
@@ -215,26 +258,31 @@ fn next_step(
                     has passed or is undone, or restore a whole snapshot from before it"
             .to_owned());
     }
-    if local.catalog.replacement.is_none_or(|stage| stage.id() != id) {
+
+    // The first step fetches the new files, while the agent keeps running.
+    let is_prepared = local.catalog.replacement.is_some_and(|stage| stage.id() == id);
+    if !is_prepared {
         if is_late(order, &local.catalog, view.now.wall) {
             return Err("the command was delayed, and the agent has newer changes".to_owned());
         }
         return Ok(Some(ReplacementStep::Prepare));
     }
 
-    let uses_data = |node| {
+    // The second step waits until every instance has stopped and the old files are in a snapshot.
+    let is_in_use = view.roster.iter().any(|(node, _)| {
         let phase = status_of(view.gossip, node, name).map(|status| status.phase);
         view.membership.is_present(node)
             && phase.is_some_and(|phase| phase.is_active() || phase == AgentPhase::Arriving)
-    };
-    if view.roster.iter().any(|(node, _)| uses_data(node)) {
+    });
+    if is_in_use {
         return Ok(None);
     }
+
     match lineage.holder_gate() {
         DataGate::Open => {
-            let base =
-                lineage.start().map(|base| DataStart { fork: order.replacement.fork, ..base });
-            Ok(base.map(|base| ReplacementStep::Apply(Box::new(base))))
+            let Some(mut base) = lineage.start() else { return Ok(None) };
+            base.fork = order.replacement.fork;
+            Ok(Some(ReplacementStep::Apply(Box::new(base))))
         }
         DataGate::Closing(_) => Ok(None),
         DataGate::Only(node) => {
@@ -255,22 +303,24 @@ fn keeps_untried_changes(
     catalog: &Catalog,
     view: LocalView<'_>,
 ) -> bool {
-    let desired = desired_state(view.gossip, name);
-    let update = desired.and_then(|desired| Update::of(view.gossip, &desired.spec.name));
-    let Some((update, trial)) = update.zip(catalog.trial) else { return false };
-    let is_open = trial.update == update.id && update.is_on_trial(name);
+    let Some(desired) = desired_state(view.gossip, name) else { return false };
+    let Some(update) = Update::of(view.gossip, &desired.spec.name) else { return false };
+    let Some(trial) = catalog.trial else { return false };
+    let is_trial_open = trial.update == update.id && update.is_on_trial(name);
 
-    if replacement.paths.is_empty() {
-        let mut snapshots = catalog.snapshots.iter();
-        let source = snapshots.find(|snapshot| snapshot.files.content == replacement.content);
-        is_open && source.is_some_and(|source| source.trial == Some(trial))
-    } else {
-        is_open || update.undoes(name, trial.update)
+    // Replacing only some paths keeps the trial's changes to all other paths.
+    if !replacement.paths.is_empty() {
+        return is_trial_open || update.undoes(name, trial.update);
     }
+
+    // A whole snapshot contains such changes only if it was taken during the trial.
+    let source =
+        catalog.snapshots.iter().find(|snapshot| snapshot.files.content == replacement.content);
+    is_trial_open && source.is_some_and(|source| source.trial == Some(trial))
 }
 
-/// Returns `true` if the order would undo work that its signer did not know, as when it has stayed on
-/// a laptop for days. The clock of the signer plays no part.
+/// Returns `true` if the order would undo work that its signer did not know, as when the order has
+/// stayed on a laptop for days. The clock of the signer plays no part.
 fn is_late(order: &ReplacementOrder, catalog: &Catalog, now: Wall) -> bool {
     let mut unknown = catalog.snapshots.iter().filter(|snapshot| {
         snapshot.version != order.head && snapshot.version.descends_from(&order.head)
@@ -279,8 +329,9 @@ fn is_late(order: &ReplacementOrder, catalog: &Catalog, now: Wall) -> bool {
     // The history of a busy agent may have dropped the first of these snapshots.
     let is_busy = unknown.clone().count() > MAX_UNKNOWN_SNAPSHOTS;
     unknown.any(|snapshot| {
-        now.since(snapshot.taken) > MAX_UNKNOWN_AGE
-            || is_busy && snapshot.version.work_beyond(&order.head) > MAX_UNKNOWN_AGE.as_secs()
+        let is_old = now.since(snapshot.taken) > MAX_UNKNOWN_AGE;
+        let has_much_work = snapshot.version.work_beyond(&order.head) > MAX_UNKNOWN_AGE.as_secs();
+        is_old || (is_busy && has_much_work)
     })
 }
 
@@ -295,10 +346,12 @@ fn check_right(
     let Some(desired) = desired_state(view.gossip, &name) else {
         return Err(DataError::NoFolder { name });
     };
+
     check_exec(&desired.instance_spec(), host, member, view)
         .map_err(|reason| DataError::NoRight { name, reason })
 }
 
+/// Records a failure, both as an event and as the outcome of the order with this `id`.
 fn fail(name: Name, id: Option<u64>, reason: &str, out: &mut Outbox) {
     let reason = Excerpt::new(reason);
     out.event(EventKind::DataOperationFailed { name: name.clone(), reason: reason.clone() });
@@ -309,6 +362,10 @@ fn write(name: Name, record: ReplacementRecord, out: &mut Outbox) {
     out.write_shared(SharedKey::Replacement(name), SharedValue::Replacement(Arc::new(record)));
 }
 
+/// Returns the name of a node for messages, or its short id if the name is unknown.
 fn title(node: NodeId, view: LocalView<'_>) -> String {
-    name_of(view.gossip, node).map_or_else(|| node.short(), str::to_owned)
+    match name_of(view.gossip, node) {
+        Some(name) => name.to_owned(),
+        None => node.short(),
+    }
 }

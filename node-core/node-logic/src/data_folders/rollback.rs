@@ -1,4 +1,8 @@
-//! Rollback with data: an update whose earlier version may run only on the restored files.
+//! Rollback of an agent together with its data.
+//!
+//! Such a rollback has two parts: an update to the earlier version, followed by a *replacement*
+//! that restores the earlier files. The earlier version may run only on those files, so the
+//! functions here fail each part when the other part has failed.
 
 use covey_types::{agent::DataStart, ids::Name};
 
@@ -11,7 +15,9 @@ use crate::{
 /// Ends a rollback whose files cannot be restored, so that the present version keeps running on the
 /// present files.
 pub(super) fn cancel(name: &Name, view: LocalView<'_>, out: &mut Outbox) {
-    if let Some(update) = preceding_update(name, view).filter(|update| update.is_on_trial(name)) {
+    if let Some(update) = preceding_update(name, view)
+        && update.is_on_trial(name)
+    {
         update.verdict(name, "not started, because its data could not be restored").publish(out);
     }
 }
@@ -34,22 +40,25 @@ pub(super) fn cancel_if_lost(
         return true;
     }
 
+    // Even a rollback that has passed its trial fails if its files have since lost a conflict.
     let may_fall_back = update.failure().is_none() && update.fallback().is_some();
     if may_fall_back && update.has_passed(name) && has_lost_conflict(name, start, lineage, view) {
         let reason = "the data of another computer continues, which was not rolled back";
         update.verdict(name, reason).overriding_pass().publish(out);
         return true;
     }
+
     false
 }
 
 /// Returns `true` if the update has failed since the order of the replacement.
 pub(super) fn has_failed(name: &Name, view: LocalView<'_>) -> bool {
-    let stamp = |key| view.gossip.shared().stamp(&key);
-    preceding_update(name, view).is_some_and(|update| {
-        let failed_at = stamp(SharedKey::UpdateFailure(update.spec.name.clone()));
-        update.failure().is_some() && failed_at > stamp(SharedKey::Replacement(name.clone()))
-    })
+    let Some(update) = preceding_update(name, view) else { return false };
+
+    let shared = view.gossip.shared();
+    let failed_at = shared.stamp(&SharedKey::UpdateFailure(update.spec.name.clone()));
+    let ordered_at = shared.stamp(&SharedKey::Replacement(name.clone()));
+    update.failure().is_some() && failed_at > ordered_at
 }
 
 /// Returns the update of an instance, if it precedes the record of its replacement.
@@ -61,13 +70,15 @@ fn preceding_update<'a>(name: &Name, view: LocalView<'a>) -> Option<Update<'a>> 
 
 /// Returns `true` if the replacement belongs to a rollback, and `start` does not have its result.
 fn lacks_restored_files(name: &Name, start: &DataStart, view: LocalView<'_>) -> bool {
-    replacement_of(view.gossip, name).is_some_and(|(_, record)| match record {
+    let Some((_, record)) = replacement_of(view.gossip, name) else { return false };
+
+    match record {
         ReplacementRecord::Ordered(order) => order.replacement.fork.is_some(),
         ReplacementRecord::Done { rollback, .. } => {
             rollback.is_some_and(|change| !start.version().contains(change))
         }
         ReplacementRecord::Failed { .. } => false,
-    })
+    }
 }
 
 /// Returns `true` if the trial has passed on restored files that are a conflict beside `start`.
@@ -83,9 +94,13 @@ fn has_lost_conflict(
         return false;
     };
 
-    // The pass of another node may be that of a later update, which the executor did not know.
+    // A pass on another node may belong to a later update, which the executor did not know.
     let pass = view.gossip.shared().stamp(&SharedKey::UpdatePass(name.clone()));
-    pass.is_some_and(|pass| pass.node == done.node)
-        && start.snapshot.as_ref().is_some_and(|head| !head.version.may_contain(*change))
-        && lineage.conflicts().any(|side| side.version.contains(*change))
+    let passed_on_executor = pass.is_some_and(|pass| pass.node == done.node);
+    let start_lacks_rollback =
+        start.snapshot.as_ref().is_some_and(|head| !head.version.may_contain(*change));
+
+    passed_on_executor
+        && start_lacks_rollback
+        && lineage.conflicts().any(|conflict| conflict.version.contains(*change))
 }

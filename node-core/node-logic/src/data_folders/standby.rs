@@ -1,5 +1,9 @@
 //! Selection of the nodes that store a snapshot, called its keepers, and of the data that a node
 //! may delete.
+//!
+//! Each node evaluates these functions by itself on the agent's *lineage*, the snapshots that all
+//! members report. The *head* is the snapshot with which the agent continues, and a *standby* is a
+//! keeper that could take the agent over.
 
 use std::{cmp::Reverse, time::Duration};
 
@@ -23,6 +27,23 @@ const COPIES: usize = 2;
 /// standbys keep.
 const HISTORY_RETENTION: Duration = Duration::from_hours(5 * 7 * 24);
 
+/// Fitness of a node as a keeper. Fields are compared from the top, and the greater rank wins.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct KeeperRank {
+    is_uncordoned: bool,
+    took_snapshot: bool,
+    /// Whether the node meets the requirements of the agent.
+    is_capable: bool,
+    is_pinned: bool,
+    /// Whether the node suits the agent's specification, and its system suits the data.
+    is_suitable: bool,
+    /// Whether the computer is known not to be portable.
+    is_fixed: bool,
+    /// Placement score of the agent on the node.
+    score: u32,
+    node: NodeId,
+}
+
 /// Returns the present nodes that should store a snapshot: the node that took it, and those on
 /// which the agent would continue.
 ///
@@ -36,90 +57,115 @@ pub(super) fn keepers(
     view: LocalView<'_>,
 ) -> Vec<NodeId> {
     let sources = lineage.sources(&snapshot.version);
-    let has_room = |node| lineage.record(node).is_none_or(|record| record.refusal.is_none());
     let mut eligible: Vec<&PlacementCandidate<'_>> = candidates
         .iter()
         .filter(|candidate| view.membership.is_present(candidate.node))
-        .filter(|candidate| sources.contains(&candidate.node) || has_room(candidate.node))
+        .filter(|candidate| {
+            let has_room =
+                lineage.record(candidate.node).is_none_or(|record| record.refusal.is_none());
+            has_room || sources.contains(&candidate.node)
+        })
         .filter(|candidate| may_have_state(desired, candidate.node, view))
         .collect();
+
     eligible.sort_by_key(|candidate| {
         let is_suitable =
             candidate.summary.is_some_and(|summary| placement::is_suitable(desired.spec, summary))
                 && lineage.system_exclusion(desired.spec, candidate).is_none();
-        let is_capable = candidate.lacks(desired.spec).is_none();
-        let is_fixed = candidate.summary.is_some_and(|summary| !summary.portable);
-        let is_preferred = desired.intent.pin == Some(candidate.node);
-        let score = placement::score(desired.name.as_str(), candidate.node, candidate.weight());
-        Reverse((
-            !candidate.cordoned,
-            candidate.node == snapshot.node,
-            is_capable,
-            is_preferred,
+
+        Reverse(KeeperRank {
+            is_uncordoned: !candidate.cordoned,
+            took_snapshot: candidate.node == snapshot.node,
+            is_capable: candidate.lacks(desired.spec).is_none(),
+            is_pinned: desired.intent.pin == Some(candidate.node),
             is_suitable,
-            is_fixed,
-            score,
-            candidate.node,
-        ))
+            is_fixed: candidate.summary.is_some_and(|summary| !summary.portable),
+            score: placement::score(desired.name.as_str(), candidate.node, candidate.weight()),
+            node: candidate.node,
+        })
     });
+
     eligible.into_iter().take(COPIES).map(|candidate| candidate.node).collect()
 }
 
-/// Returns the version of the closed folder of `me` if the folder is no longer needed (D4): a person
-/// discarded it, or the agent runs elsewhere and another member stores the version or a descendant.
-/// The original folders of a stack are needed until a person removes the stack.
+/// Returns the version of the closed folder of `me` if the folder is no longer needed (D4).
+///
+/// That is the case if a person discarded it, or if the agent runs elsewhere and another member
+/// stores the version or a descendant.
 pub(super) fn spare_folder<'c>(
     me: NodeId,
     catalog: &'c Catalog,
     lineage: &Lineage<'_>,
 ) -> Option<&'c Version> {
-    // Original folders that a person has deleted never get their last snapshot.
-    let folder = catalog.folder.as_ref();
-    let folder = folder.filter(|it| !it.is_open() || it.is_behind && catalog.has_originals)?;
+    let folder = catalog.folder.as_ref()?;
     let version = &folder.version;
-    if catalog.has_originals {
-        return lineage.is_removed(version).then_some(version);
+
+    // Original folders that a person has deleted never get their last snapshot.
+    let may_never_close = folder.is_behind && catalog.has_originals;
+    if folder.is_open() && !may_never_close {
+        return None;
     }
 
-    let is_replaced = !lineage.is_current(version)
-        || lineage
-            .holder()
-            .is_some_and(|holder| holder.node != me && holder.state == HolderState::Open);
+    // The original folders of a stack are needed until a person removes the stack.
+    if catalog.has_originals {
+        return if lineage.is_removed(version) { Some(version) } else { None };
+    }
+    if lineage.is_discarded(version) {
+        return Some(version);
+    }
+
+    let runs_elsewhere = lineage
+        .holder()
+        .is_some_and(|holder| holder.node != me && holder.state == HolderState::Open);
+    let is_replaced = runs_elsewhere || !lineage.is_current(version);
     let is_safe = version.is_empty() || lineage.sources(version).iter().any(|node| *node != me);
     let is_intact = lineage.damaged_member().is_none();
-    (lineage.is_discarded(version) || is_replaced && is_safe && is_intact).then_some(version)
+
+    if is_replaced && is_safe && is_intact { Some(version) } else { None }
 }
 
 /// Returns the snapshots to delete: discarded ones, the empty first one of a removed agent, and old
 /// ancestors of a head that two other members store.
 ///
 /// Old ancestors are deleted only if `former_keeper_at` is set: it holds the current time on a node
-/// that is no keeper. Both that time and the head's timestamp must show that a snapshot is old, so
-/// that one wrong clock deletes nothing.
+/// that is not a keeper.
 pub(super) fn obsolete_snapshots(
     me: NodeId,
     catalog: &Catalog,
     lineage: &Lineage<'_>,
     former_keeper_at: Option<Wall>,
 ) -> Vec<SnapshotId> {
-    let other_sources =
-        |head: &DataSnapshot| lineage.sources(&head.version).into_iter().filter(|node| *node != me);
-    let head = lineage.head().filter(|head| other_sources(head).count() >= COPIES);
-    let head = head.filter(|_| lineage.damaged_member().is_none());
-    let is_expired = |snapshot: &DataSnapshot| {
-        head.zip(former_keeper_at).is_some_and(|(head, now)| {
-            let age = now.min(head.taken).0.saturating_sub(snapshot.taken.0);
-            Duration::from_millis(age) > HISTORY_RETENTION
-                && head.version.descends_from(&snapshot.version)
-        })
-    };
-    let is_void = |version: &Version| version.is_empty() && !lineage.is_current(version);
-    let base = catalog.folder_snapshot();
-    let deletable = catalog.snapshots.iter().filter(|snapshot| Some(*snapshot) != base);
-    let deletable = deletable.filter(|snapshot| {
-        lineage.is_discarded(&snapshot.version)
-            || is_void(&snapshot.version)
-            || is_expired(snapshot)
+    let safe_head = lineage.head().filter(|head| {
+        let other_copies =
+            lineage.sources(&head.version).into_iter().filter(|node| *node != me).count();
+        other_copies >= COPIES && lineage.damaged_member().is_none()
     });
-    deletable.map(DataSnapshot::id).collect()
+    let folder_snapshot = catalog.folder_snapshot();
+
+    let mut obsolete = Vec::new();
+    for snapshot in &catalog.snapshots {
+        if Some(snapshot) == folder_snapshot {
+            continue;
+        }
+
+        let version = &snapshot.version;
+        let is_empty_leftover = version.is_empty() && !lineage.is_current(version);
+        let is_expired = match (safe_head, former_keeper_at) {
+            (Some(head), Some(now)) => is_old_ancestor(snapshot, head, now),
+            _ => false,
+        };
+        if lineage.is_discarded(version) || is_empty_leftover || is_expired {
+            obsolete.push(snapshot.id());
+        }
+    }
+
+    obsolete
+}
+
+/// Whether `snapshot` is an ancestor of `head` that has outlived the retention of the history.
+fn is_old_ancestor(snapshot: &DataSnapshot, head: &DataSnapshot, now: Wall) -> bool {
+    // Both the current time and the head's timestamp must show that the snapshot is old, so that
+    // one wrong clock deletes nothing.
+    let age = now.min(head.taken).since(snapshot.taken);
+    age > HISTORY_RETENTION && head.version.descends_from(&snapshot.version)
 }

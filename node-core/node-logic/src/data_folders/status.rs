@@ -1,4 +1,8 @@
-//! State of an agent's data in the cluster, for people.
+//! State of an agent's data in the cluster, as it is shown to people.
+//!
+//! Everything here is derived from the agent's *lineage*: the folders and snapshots that the
+//! members report. Its *head* is the snapshot with which the agent continues, and its *holder* is
+//! the node that used the folder last.
 
 use covey_types::{
     agent::{Confirmation, DataSnapshot, HolderState, SnapshotCause, Version},
@@ -19,10 +23,11 @@ pub struct DataStatus {
     /// Diverged snapshots that the agent did not continue from; each stays until a person discards
     /// it.
     pub conflicts: Vec<DataConflict>,
-    /// Last snapshots of removed agents of this name, and of those of another cluster.
+    /// Last snapshots of agents of this name that were removed, or belonged to another cluster.
     pub earlier: Vec<StoredSnapshot>,
     /// Set while the agent waits for its holder or for a person.
     pub wait: Option<DataWait>,
+    /// Most serious danger to the data, if any.
     pub risk: Option<DataRisk>,
 }
 
@@ -37,6 +42,7 @@ pub struct StoredSnapshot {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DataConflict {
     pub snapshot: DataSnapshot,
+    /// Members that store the snapshot or a descendant.
     pub nodes: Vec<NodeId>,
     /// `true` if the changes are the last seconds of a crashed computer.
     pub is_minor: bool,
@@ -48,9 +54,11 @@ pub struct DataConflict {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DataWait {
     pub holder: NodeId,
-    /// Snapshot from which the agent starts if a person accepts the loss; `None` for an empty folder.
+    /// Snapshot from which the agent starts if a person accepts the loss; `None` for an empty
+    /// folder.
     pub offer: Option<DataSnapshot>,
-    /// `true` if the loss cannot be accepted, because no present member has a copy of the original folders.
+    /// Whether the loss cannot be accepted, because no present member has a copy of the original
+    /// folders.
     pub needs_holder: bool,
 }
 
@@ -61,7 +69,8 @@ pub enum DataRisk {
     SnapshotsFail { node: NodeId, reason: String },
     /// The disk of `node` has damaged its copy of the newest snapshot, or of a conflict.
     Damaged { node: NodeId },
-    /// No second member has a current snapshot; `refusal` names a member without room, and its reason.
+    /// No second member has a current snapshot; `refusal` names a member without room, and its
+    /// reason.
     NoSecondCopy { node: NodeId, refusal: Option<(NodeId, String)> },
     /// The newest snapshot was taken after `node` killed the program at its stop timeout.
     Killed { node: NodeId },
@@ -70,57 +79,69 @@ pub enum DataRisk {
 impl DataStatus {
     /// Returns the status without a grace period: any missing second replica counts as a risk.
     pub(super) fn from_lineage(lineage: &Lineage<'_>) -> Self {
-        let with_nodes = |snapshot: &DataSnapshot| StoredSnapshot {
-            snapshot: snapshot.clone(),
-            nodes: lineage.members_with(&snapshot.version).collect(),
-        };
-        let head = lineage.head_version();
-        let conflict = |snapshot: &DataSnapshot| {
-            let is_one_change =
-                head.as_ref().map(|head| snapshot.version.work_beyond(head)) == Some(1);
-            let is_minor = snapshot.cause == SnapshotCause::Crashed
-                && is_one_change
-                && snapshot.trial.is_none();
-            let is_undone =
-                lineage.head().is_some_and(|it| it.precedence.undone.contains(&snapshot.change));
-            let StoredSnapshot { snapshot, nodes } = with_nodes(snapshot);
-            DataConflict { snapshot, nodes, is_minor, is_undone }
-        };
         Self {
-            newest: lineage.head().map(with_nodes),
+            newest: lineage.head().map(|head| stored_snapshot(head, lineage)),
             holder: lineage.holder().map(|holder| holder.node),
             confirmation: confirmation(lineage).unwrap_or_default(),
-            conflicts: lineage.conflicts().map(conflict).collect(),
-            earlier: lineage.earlier().map(with_nodes).collect(),
+            conflicts: lineage.conflicts().map(|snapshot| conflict(snapshot, lineage)).collect(),
+            earlier: lineage.earlier().map(|snapshot| stored_snapshot(snapshot, lineage)).collect(),
             wait: None,
             risk: risk(lineage),
         }
     }
 }
 
-fn confirmation(lineage: &Lineage<'_>) -> Option<Confirmation> {
-    let folder = lineage.record(lineage.home()?)?.folder.as_ref()?;
-    folder.is_open().then_some(folder.confirmation)
+fn stored_snapshot(snapshot: &DataSnapshot, lineage: &Lineage<'_>) -> StoredSnapshot {
+    StoredSnapshot {
+        snapshot: snapshot.clone(),
+        nodes: lineage.members_with(&snapshot.version).collect(),
+    }
 }
 
+/// Describes a snapshot that has diverged from the head.
+fn conflict(snapshot: &DataSnapshot, lineage: &Lineage<'_>) -> DataConflict {
+    let is_one_change =
+        lineage.head_version().is_some_and(|head| snapshot.version.work_beyond(&head) == 1);
+    let is_minor =
+        snapshot.cause == SnapshotCause::Crashed && is_one_change && snapshot.trial.is_none();
+    let is_undone =
+        lineage.head().is_some_and(|head| head.precedence.undone.contains(&snapshot.change));
+
+    let StoredSnapshot { snapshot, nodes } = stored_snapshot(snapshot, lineage);
+    DataConflict { snapshot, nodes, is_minor, is_undone }
+}
+
+/// Returns the confirmation of the holder's folder, if the holder is present and the folder open.
+fn confirmation(lineage: &Lineage<'_>) -> Option<Confirmation> {
+    let home = lineage.home()?;
+    let folder = lineage.record(home)?.folder.as_ref()?;
+    if folder.is_open() { Some(folder.confirmation) } else { None }
+}
+
+/// Returns the most serious danger to the data.
 fn risk(lineage: &Lineage<'_>) -> Option<DataRisk> {
-    let failure =
-        lineage.present().find_map(|(node, record)| Some((node, record.failure.clone()?)));
-    if let Some((node, reason)) = failure {
-        return Some(DataRisk::SnapshotsFail { node, reason });
+    for (node, record) in lineage.present() {
+        if let Some(reason) = &record.failure {
+            return Some(DataRisk::SnapshotsFail { node, reason: reason.clone() });
+        }
     }
+
     if let Some(node) = lineage.damaged_member() {
         return Some(DataRisk::Damaged { node });
     }
-    if let Some(node) =
-        lineage.present().map(|(node, _)| node).find(|node| is_only_on(lineage, *node))
-    {
+
+    if let Some((node, _)) = lineage.present().find(|(node, _)| is_only_on(lineage, *node)) {
         let refusal =
-            lineage.present().find_map(|(node, record)| Some((node, record.refusal.clone()?)));
+            lineage.present().find_map(|(member, record)| Some((member, record.refusal.clone()?)));
         return Some(DataRisk::NoSecondCopy { node, refusal });
     }
-    let killed_head = lineage.head().filter(|head| head.cause == SnapshotCause::Killed)?;
-    Some(DataRisk::Killed { node: killed_head.node })
+
+    match lineage.head() {
+        Some(head) if head.cause == SnapshotCause::Killed => {
+            Some(DataRisk::Killed { node: head.node })
+        }
+        _ => None,
+    }
 }
 
 /// Returns `true` if `node` may have data of the agent that no other member has, apart from the
@@ -129,16 +150,20 @@ pub(super) fn is_only_on(lineage: &Lineage<'_>, node: NodeId) -> bool {
     let is_elsewhere = |version: &Version| {
         version.is_empty() || lineage.intact_copies(version).any(|member| member != node)
     };
-    let Some(record) =
-        lineage.present().find(|(member, _)| *member == node).map(|(_, record)| record)
-    else {
-        let holder = lineage.holder().filter(|holder| holder.node == node);
-        return holder.is_some_and(|holder| match &holder.state {
+
+    let Some((_, record)) = lineage.present().find(|(member, _)| *member == node) else {
+        // Without a current record of the node, only its state as the holder is known.
+        let Some(holder) = lineage.holder().filter(|holder| holder.node == node) else {
+            return false;
+        };
+        return match &holder.state {
             HolderState::Open => true,
             HolderState::Closed(last) | HolderState::Released(last) => !is_elsewhere(last),
             HolderState::Lost(_) => false,
-        });
+        };
     };
+
+    // An open folder keeps changing, so a copy of a recent version is enough.
     let open_folder = record
         .folder
         .as_ref()
@@ -146,9 +171,12 @@ pub(super) fn is_only_on(lineage: &Lineage<'_>, node: NodeId) -> bool {
     if open_folder.is_some() && !record.current.as_ref().is_some_and(is_elsewhere) {
         return true;
     }
-    let tips = record.tips.iter().map(|tip| &tip.version).filter(|tip| !lineage.is_discarded(tip));
-    tips.filter(|tip| {
-        lineage.is_current(tip) && open_folder.is_none_or(|folder| folder.version != **tip)
+
+    // Every other snapshot that is still wanted needs a complete copy.
+    record.tips.iter().any(|tip| {
+        let version = &tip.version;
+        let is_wanted = lineage.is_current(version) && !lineage.is_discarded(version);
+        let is_open_folder = open_folder.is_some_and(|folder| folder.version == *version);
+        is_wanted && !is_open_folder && !is_elsewhere(version)
     })
-    .any(|tip| !is_elsewhere(tip))
 }

@@ -1,5 +1,8 @@
-//! Changes of a holder's state: other nodes release it or declare it lost, and a running holder
-//! refutes both.
+//! Rules for continuing an agent without its *holder*, the node that used its data folder last.
+//!
+//! Members publish statements about the holder, ordered by term and then by round. Another node may
+//! take over once the latest statement says that the holder has released its folder, or is lost.
+//! A holder whose instance still runs refutes both with a later statement.
 
 use std::time::Duration;
 
@@ -32,17 +35,25 @@ pub(super) fn verdict(
     evidence: LossEvidence,
     view: LocalView<'_>,
 ) -> Option<HolderState> {
-    let holder = lineage.holder().filter(|_| !lineage.needs_originals())?;
+    // A stack cannot continue while no present member has a copy of its original folders (D6).
+    if lineage.needs_originals() {
+        return None;
+    }
+    let holder = lineage.holder()?;
     let folder = desired.spec.data.as_ref()?;
+
+    // These agents are configured to continue from any copy rather than to keep waiting.
     let is_unattended = folder.unattended && evidence.waited >= Membership::RETURN_TIME;
     if is_unattended || desired.spec.class == PartitionClass::AnyPartition {
         return lineage.written_head().map(|head| HolderState::Lost(head.version.clone()));
     }
+
     // A holder that is restarting has no summary for a moment, and may be a portable computer.
     let may_travel = desired.travels(view) || summary_of(view.gossip, holder.node).is_none();
     if may_travel && desired.intent.pin == Some(holder.node) {
         return None;
     }
+
     // The takeover needs a snapshot that contains at least this version.
     let min_version = match (evidence.loss, &holder.state) {
         (Loss::Announced, HolderState::Closed(last)) => {
@@ -54,12 +65,18 @@ pub(super) fn verdict(
         (Loss::Seen { silent_for }, _) if silent_for < takeover_wait(folder) => return None,
         (Loss::Seen { .. }, HolderState::Closed(last) | HolderState::Released(last)) => last,
         (Loss::Seen { .. }, HolderState::Open | HolderState::Lost(_)) => {
-            let record = lineage.record(holder.node).filter(|_| evidence.is_informed)?;
+            // Only a current record of the holder tells which version is recent enough.
+            if !evidence.is_informed {
+                return None;
+            }
+
+            let record = lineage.record(holder.node)?;
             let holder_folder =
                 record.folder.as_ref().filter(|state| state.holder.term == holder.term)?;
             if holder_folder.is_open() { record.current.as_ref()? } else { &holder_folder.version }
         }
     };
+
     lineage.latest_from(min_version).map(HolderState::Lost)
 }
 
@@ -71,9 +88,11 @@ pub(super) fn takeover_wait(folder: &DataFolder) -> Duration {
 /// Returns a copy of `holder` with the new `state`, in a later round if that is needed to supersede
 /// `holder`.
 pub(super) fn restate(holder: &Holder, state: HolderState) -> Holder {
-    let same_round = Holder { state, ..holder.clone() };
-    let round = holder.round + u64::from(!same_round.supersedes(holder));
-    Holder { round, ..same_round }
+    let mut restated = Holder { state, ..holder.clone() };
+    if !restated.supersedes(holder) {
+        restated.round += 1;
+    }
+    restated
 }
 
 /// Returns the statement by which the running holder `me` refutes `latest`, a later statement in
@@ -91,11 +110,19 @@ pub(super) fn refutation(
     if !folder.is_open() || latest.term != own_holder.term || !latest.supersedes(own_holder) {
         return None;
     }
+
     let is_open = latest.state == HolderState::Open;
     if latest.node == me {
-        return (!is_open).then(|| Holder { round: latest.round + 1, ..own_holder.clone() });
+        if is_open {
+            return None;
+        }
+        return Some(Holder { round: latest.round + 1, ..own_holder.clone() });
     }
-    // If both instances run on present nodes, the registry stops one of them first.
-    let is_running = is_open && membership.is_present(latest.node);
-    (!is_running).then(|| Holder { term: own_holder.term + 1, round: 0, ..own_holder.clone() })
+
+    // If both instances run on present nodes, the name registry stops one of them first.
+    if is_open && membership.is_present(latest.node) {
+        return None;
+    }
+
+    Some(Holder { term: own_holder.term + 1, round: 0, ..own_holder.clone() })
 }

@@ -26,9 +26,11 @@ pub(super) struct Aggregator {
     backoffs: BTreeMap<Key, Backoff>,
     /// Moment at which the full burst of new events is available again.
     budget_full_at: Instant,
+    /// Events that wait to be recorded, in the order of their last occurrence.
     deferred: Vec<PendingEvent>,
+    /// Time at which all deferred events are recorded.
     due: Option<Instant>,
-    /// Last removal of old entries.
+    /// Time at which old backoffs were last removed.
     swept_at: Instant,
 }
 
@@ -46,7 +48,9 @@ struct PendingEvent {
     subjects: BTreeSet<Subject>,
     /// Latest occurrence.
     payload: EventKind,
+    /// Number of occurrences.
     times: u64,
+    /// Time of the first occurrence.
     since: Wall,
 }
 
@@ -65,9 +69,10 @@ impl Aggregator {
     const MAX_SUBJECTS: usize = 1_000;
 
     /// Defers the event and returns `true`, or returns `false` if the event should be recorded now.
-    pub(super) fn try_defer(&mut self, now: Now, (group, subject): Key, kind: &EventKind) -> bool {
+    pub(super) fn try_defer(&mut self, now: Now, key: Key, kind: &EventKind) -> bool {
         self.forget_old(now.at);
-        let key = (group, subject);
+
+        // A repetition waits for its backoff; a new event waits only if the budget is used up.
         let due = match self.backoffs.get(&key) {
             Some(backoff) => backoff.at + backoff.wait,
             None if self.budget_full_at.since(now.at) < Self::BURST => {
@@ -80,26 +85,30 @@ impl Aggregator {
             self.mark_recorded(now.at, key);
             return false;
         }
-        let (group, subject) = key;
-        let is_mergeable = |pending: &PendingEvent| {
-            pending.group == group && pending.subjects.len() < Self::MAX_SUBJECTS
-        };
-        let previous =
-            self.deferred.iter().rposition(is_mergeable).map(|index| self.deferred.remove(index));
-        let (times, since) =
-            previous.as_ref().map_or((0, now.wall), |pending| (pending.times, pending.since));
-        let mut subjects = previous.map(|pending| pending.subjects).unwrap_or_default();
-        subjects.insert(subject);
-        let kind = kind.clone();
-        self.deferred.push(PendingEvent {
-            group,
-            subjects,
-            payload: kind,
-            times: times + 1,
-            since,
-        });
-        self.due = Some(self.due.map_or(due, |at| at.min(due)));
+
+        self.defer(now.wall, key, kind);
+        self.due = Some(self.due.unwrap_or(due).min(due));
         true
+    }
+
+    /// Adds an occurrence to the deferred event of its group, which moves to the end of the queue.
+    fn defer(&mut self, now: Wall, key: Key, kind: &EventKind) {
+        let (group, subject) = key;
+        let mergeable = self.deferred.iter().rposition(|pending| {
+            pending.group == group && pending.subjects.len() < Self::MAX_SUBJECTS
+        });
+
+        let payload = kind.clone();
+        let mut pending = match mergeable {
+            Some(index) => PendingEvent { payload, ..self.deferred.remove(index) },
+            None => {
+                PendingEvent { group, subjects: BTreeSet::new(), payload, times: 0, since: now }
+            }
+        };
+
+        pending.subjects.insert(subject);
+        pending.times += 1;
+        self.deferred.push(pending);
     }
 
     /// Returns `true` if an event about `subject` is deferred.
@@ -116,20 +125,26 @@ impl Aggregator {
     pub(super) fn take(&mut self, now: Instant) -> Vec<EventKind> {
         self.due = None;
         let deferred = std::mem::take(&mut self.deferred);
+
         for PendingEvent { group, subjects, .. } in &deferred {
             for subject in subjects {
                 self.mark_recorded(now, (group.clone(), subject.clone()));
             }
         }
+
         deferred.into_iter().map(PendingEvent::into_payload).collect()
     }
 
-    /// Records that an event was recorded at `at`, and doubles the delay of its next repetition.
+    /// Notes that an event was recorded at `at`, and doubles the delay of its next repetition.
     fn mark_recorded(&mut self, at: Instant, key: Key) {
-        let wait = self.backoffs.get(&key).map(|backoff| (backoff.wait * 2).min(Self::MAX_WAIT));
-        self.backoffs.insert(key, Backoff { at, wait: wait.unwrap_or(Self::FIRST_WAIT) });
+        let wait = match self.backoffs.get(&key) {
+            Some(backoff) => (backoff.wait * 2).min(Self::MAX_WAIT),
+            None => Self::FIRST_WAIT,
+        };
+        self.backoffs.insert(key, Backoff { at, wait });
     }
 
+    /// Removes, from time to time, the backoffs of events that have stopped repeating.
     fn forget_old(&mut self, now: Instant) {
         if now.since(self.swept_at) >= Self::MAX_WAIT {
             self.swept_at = now;
@@ -139,10 +154,17 @@ impl Aggregator {
 }
 
 impl PendingEvent {
+    /// Returns the one event that stands for all occurrences.
     fn into_payload(self) -> EventKind {
-        let Self { subjects, payload: kind, times, since, .. } = self;
-        let names = subjects.iter().filter_map(|subject| subject.agent().cloned());
-        let names = if subjects.len() > 1 { names.collect() } else { Vec::new() };
-        kind.repeated(&Repeats { times, since, names })
+        let Self { subjects, payload, times, since, .. } = self;
+
+        // A single subject is already named by the event itself.
+        let names = if subjects.len() > 1 {
+            subjects.iter().filter_map(|subject| subject.agent().cloned()).collect()
+        } else {
+            Vec::new()
+        };
+
+        payload.repeated(&Repeats { times, since, names })
     }
 }

@@ -1,4 +1,7 @@
-//! Splitting of events into messages, in whole batches (E3).
+//! Splitting of events into messages.
+//!
+//! A *batch* is a run of events that were reported together. It must be stored completely or not at
+//! all (invariant E3 of `event_store`), so a message never ends within a batch.
 
 use std::sync::Arc;
 
@@ -11,8 +14,8 @@ pub(super) fn complete_batches(mut events: Vec<Arc<EventRecord>>) -> Vec<Arc<Eve
     events
 }
 
-/// Splits events into messages of at most `max_count` events and `max_bytes`; a larger batch forms a
-/// message alone.
+/// Splits events into messages of at most `max_count` events and `max_bytes`. A batch that exceeds
+/// these limits gets a message of its own.
 pub(super) fn split_into_messages(
     events: Vec<Arc<EventRecord>>,
     max_count: usize,
@@ -20,18 +23,21 @@ pub(super) fn split_into_messages(
 ) -> Vec<Vec<Arc<EventRecord>>> {
     let mut messages: Vec<Vec<_>> = Vec::new();
     let mut current: Vec<Arc<EventRecord>> = Vec::new();
-    let mut size = 0;
+    let mut current_bytes = 0;
+
     for batch in batches(events) {
-        let weight = weight(&batch);
-        if !current.is_empty()
-            && (current.len() + batch.len() > max_count || size + weight > max_bytes)
-        {
+        let batch_bytes = weight(&batch);
+        let fits =
+            current.len() + batch.len() <= max_count && current_bytes + batch_bytes <= max_bytes;
+        if !fits && !current.is_empty() {
             messages.push(std::mem::take(&mut current));
-            size = 0;
+            current_bytes = 0;
         }
-        size += weight;
+
+        current_bytes += batch_bytes;
         current.extend(batch);
     }
+
     if !current.is_empty() {
         messages.push(current);
     }
@@ -43,9 +49,11 @@ pub(super) fn weight(events: &[Arc<EventRecord>]) -> usize {
     events.iter().map(|event| event.weight()).sum()
 }
 
+/// Groups events into their batches, of which the last may be incomplete.
 fn batches(events: Vec<Arc<EventRecord>>) -> Vec<Vec<Arc<EventRecord>>> {
     let mut batches = Vec::new();
     let mut batch = Vec::new();
+
     for event in events {
         let is_last = event.ends_batch();
         batch.push(event);
@@ -53,6 +61,7 @@ fn batches(events: Vec<Arc<EventRecord>>) -> Vec<Vec<Arc<EventRecord>>> {
             batches.push(std::mem::take(&mut batch));
         }
     }
+
     if !batch.is_empty() {
         batches.push(batch);
     }

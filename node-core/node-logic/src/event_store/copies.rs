@@ -1,4 +1,8 @@
 //! Replicas of events on the disks of members: acknowledgements, and requests that wait for them.
+//!
+//! When a node has written events of another node to its disk, it acknowledges them to that node,
+//! their *origin*. The origin uses the acknowledgements to answer clients that asked for a second
+//! replica, and to keep retention from dropping events that exist nowhere else.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -30,13 +34,21 @@ pub struct EventLag {
 pub(super) struct EventCopies {
     /// Number of the latest event on this disk, by origin.
     durable: BTreeMap<NodeId, u64>,
-    /// Last acknowledgement sent to each origin, and its time.
-    sent_acks: BTreeMap<NodeId, (u64, Instant)>,
+    /// Last acknowledgement sent to each origin.
+    sent_acks: BTreeMap<NodeId, SentAck>,
     /// Origins with a pending acknowledgement.
     pending_acks: BTreeSet<NodeId>,
     /// Number of the latest event of this node that each member has acknowledged.
     acked: BTreeMap<NodeId, u64>,
     waiters: Vec<PendingReceipt>,
+}
+
+/// Acknowledgement that this node has sent.
+#[derive(Debug)]
+struct SentAck {
+    /// Number of the last event that it covers.
+    last: u64,
+    at: Instant,
 }
 
 /// Request that waits for a second replica of its events.
@@ -48,6 +60,7 @@ struct PendingReceipt {
 }
 
 impl PendingReceipt {
+    /// Returns the number of the request's last event.
     fn last(&self) -> u64 {
         self.receipt.first + u64::from(self.receipt.count) - 1
     }
@@ -113,6 +126,7 @@ impl EventCopies {
         self.acked.retain(|node, _| is_member(*node));
     }
 
+    /// Returns how far `member` is behind `own_last`, the latest event of this node.
     pub(super) fn lag(&self, member: NodeId, own_last: u64) -> EventLag {
         let acked_seq = self.acked.get(&member).copied().unwrap_or(0);
         EventLag { node: member, events: own_last.saturating_sub(acked_seq) }
@@ -145,38 +159,46 @@ impl EventCopies {
         if self.waiters.is_empty() {
             return;
         }
+
         let durable = self.durable(me);
         let has_live_peer = has_live_peer();
         let acked = &self.acked;
+
         self.waiters.retain(|waiter| {
+            // The events have not even reached this node's disk yet.
             if waiter.last() > durable {
                 return true;
             }
-            let copies = acked.values().filter(|acked_seq| **acked_seq >= waiter.last()).count();
-            let Receipt { first, count, .. } = waiter.receipt;
-            let result = if copies > 0 || !has_live_peer {
-                let copies = u32::try_from(copies).unwrap_or(u32::MAX).saturating_add(1);
+
+            // Without a live peer no second replica can be expected, so the receipt reports one.
+            let remote_copies =
+                acked.values().filter(|acked_seq| **acked_seq >= waiter.last()).count();
+            let result = if remote_copies > 0 || !has_live_peer {
+                let copies = u32::try_from(remote_copies).unwrap_or(u32::MAX).saturating_add(1);
                 Ok(CommandOutcome::Reported(Receipt { copies, ..waiter.receipt }))
             } else if waiter.deadline <= now.at {
+                let Receipt { first, count, .. } = waiter.receipt;
                 Err(CommandError::Unconfirmed { first, count })
             } else {
                 return true;
             };
+
             out.effect(Effect::Reply { ticket: waiter.ticket, result });
             false
         });
     }
 
+    /// Sends the pending acknowledgements; one that would follow the last too soon stays pending.
     fn send_acks(&mut self, now: Now, out: &mut Outbox) {
         for origin in std::mem::take(&mut self.pending_acks) {
             let last = self.durable(origin);
             match self.sent_acks.get(&origin) {
-                Some((acked, _)) if *acked == last => {}
-                Some((_, at)) if now.at.since(*at) < Self::MIN_SEND_INTERVAL => {
+                Some(sent) if sent.last == last => {}
+                Some(sent) if now.at.since(sent.at) < Self::MIN_SEND_INTERVAL => {
                     self.pending_acks.insert(origin);
                 }
-                Some(_) | None => {
-                    self.sent_acks.insert(origin, (last, now.at));
+                _ => {
+                    self.sent_acks.insert(origin, SentAck { last, at: now.at });
                     let message = Message::Events(EventSync::Ack(last));
                     out.effect(Effect::Send { to: origin, message });
                 }
@@ -186,10 +208,20 @@ impl EventCopies {
 
     /// Returns the time at which [`Self::finish_step`] is due.
     pub(super) fn next_timeout(&self, me: NodeId) -> Option<Instant> {
+        let ack_times = self
+            .pending_acks
+            .iter()
+            .filter_map(|origin| self.sent_acks.get(origin))
+            .map(|sent| sent.at + Self::MIN_SEND_INTERVAL);
+
+        // A request cannot time out before its events are on this disk.
         let durable = self.durable(me);
-        let last_acks = self.pending_acks.iter().filter_map(|origin| self.sent_acks.get(origin));
-        let ack_times = last_acks.map(|(_, at)| *at + Self::MIN_SEND_INTERVAL);
-        let waiters = self.waiters.iter().filter(|waiter| waiter.last() <= durable);
-        ack_times.chain(waiters.map(|waiter| waiter.deadline)).min()
+        let deadlines = self
+            .waiters
+            .iter()
+            .filter(|waiter| waiter.last() <= durable)
+            .map(|waiter| waiter.deadline);
+
+        ack_times.chain(deadlines).min()
     }
 }

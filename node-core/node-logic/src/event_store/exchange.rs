@@ -1,4 +1,8 @@
 //! Exchange of events between nodes: push, announcement, request and transfer.
+//!
+//! The *origin* of new events pushes them by gossip, or only announces their last number if they
+//! are many. Events are stored strictly in order. A node that learns of missing events, from a
+//! push, an announcement or a member's digest, requests them from that member in chunks.
 
 use std::{sync::Arc, time::Duration};
 
@@ -6,7 +10,7 @@ use covey_types::{
     event::EventRecord,
     ids::{NodeId, Ticket},
     limits::{PUSH_SIZE, REPAIR_INTERVAL, REPAIR_SIZE},
-    time::{Instant, Now},
+    time::Now,
 };
 
 use super::{EventStore, batch};
@@ -14,6 +18,19 @@ use crate::{
     message::{Digest, EventBatch, Message, Publication, SeqRange, SyncMessage},
     outbox::{Effect, Outbox},
 };
+
+/// Disk read that serves the request of a member.
+#[derive(Debug)]
+pub(super) struct PendingLoad {
+    requester: NodeId,
+    origin: NodeId,
+}
+
+/// First event that this node lacks before the events that it has received.
+struct MissingEvent {
+    origin: NodeId,
+    seq: u64,
+}
 
 impl EventStore {
     /// Maximum number of events in one message, and of one disk read: the maximum size of a batch,
@@ -37,8 +54,8 @@ impl EventStore {
         events: Vec<Arc<EventRecord>>,
         out: &mut Outbox,
     ) {
-        if let Err((origin, first)) = self.append_contiguous(now, events, out) {
-            self.request_events(now, from, origin, first, out);
+        if let Err(missing) = self.append_contiguous(now, events, out) {
+            self.request_events(now, from, missing.origin, missing.seq, out);
         }
     }
 
@@ -56,50 +73,63 @@ impl EventStore {
         if !self.accepts(origin) {
             return;
         }
+
         let next_before = self.next(origin);
         // A gap needs no handling here: the missing events are requested below.
-        let _gap = self.append_contiguous(now, events, out);
-        let next = self.next(origin);
-        if next < peer_range.first {
+        let _ = self.append_contiguous(now, events, out);
+        if self.next(origin) < peer_range.first {
             self.on_gap(now, origin, peer_range, out);
         }
+
+        // Without progress, another request would only bring the same chunk again.
         let next = self.next(origin);
-        if next > next_before && origin == self.me {
+        if next <= next_before {
+            return;
+        }
+
+        if origin == self.me {
             self.extend_recovery(now);
         }
-        if next > next_before && next <= peer_range.last {
+        if next <= peer_range.last {
             self.requested.remove(&origin);
             self.request_events(now, from, origin, next, out);
         }
     }
 
-    /// Stores the events that directly follow the stored ones. At a gap, fails with the origin and
-    /// the number of the first missing event.
+    /// Stores the events that directly follow the stored ones, and fails at the first gap.
     fn append_contiguous(
         &mut self,
         now: Now,
         events: Vec<Arc<EventRecord>>,
         out: &mut Outbox,
-    ) -> Result<(), (NodeId, u64)> {
+    ) -> Result<(), MissingEvent> {
         for event in batch::complete_batches(events) {
             let next = self.next(event.origin);
-            if !self.accepts(event.origin) || event.seq < next || event.stamp.node != event.origin {
+            let is_duplicate = event.seq < next;
+            let has_foreign_stamp = event.stamp.node != event.origin;
+            if !self.accepts(event.origin) || is_duplicate || has_foreign_stamp {
                 continue;
             }
             if !event.follows(next) {
-                return Err((event.origin, next));
+                return Err(MissingEvent { origin: event.origin, seq: next });
             }
+
+            // An event may follow a gap if it records that its origin lost the events in between.
             if event.seq > next {
                 self.skip_lost_events(event.origin, event.seq, out);
             }
+
             self.requested.remove(&event.origin);
             self.gaps.remove(&event.origin);
             out.follow(now, event.stamp);
             self.check_date(now, &event, out);
+
             self.ranges.entry(event.origin).or_default().last = event.seq;
             self.step_events.push(Arc::clone(&event));
             self.store(event, out);
         }
+
+        // The new events may have closed a gap for which events of the cluster state wait.
         self.store_contiguous(now, out);
         Ok(())
     }
@@ -111,6 +141,7 @@ impl EventStore {
         if now.at.since(since) < Self::GAP_TIMEOUT {
             return;
         }
+
         self.gaps.remove(&origin);
         self.skip_to(origin, peer_range.first, out);
     }
@@ -122,18 +153,20 @@ impl EventStore {
 
     /// Answers a request for events of `origin`.
     pub fn on_event_request(&mut self, from: NodeId, origin: NodeId, first: u64, out: &mut Outbox) {
-        let Some(range) = self.ranges.get(&origin).copied().filter(|range| range.last >= first)
-        else {
+        let Some(&range) = self.ranges.get(&origin) else { return };
+        if first > range.last {
             return;
-        };
+        }
+
         if first < range.first {
+            // An empty response tells the member that the events were dropped here.
             let batch = EventBatch { origin, held: range, events: Vec::new() };
             send(from, batch, out);
         } else if let Some(events) = self.cached_events(origin, first) {
             send_event_batch(from, origin, range, events, out);
         } else if self.loading.len() < Self::MAX_LOADING {
             let ticket = out.ticket();
-            self.loading.insert(ticket, (from, origin));
+            self.loading.insert(ticket, PendingLoad { requester: from, origin });
             let limit = u32::try_from(Self::CHUNK_SIZE).unwrap_or(u32::MAX);
             out.effect(Effect::LoadEvents { ticket, origin, from: first, limit });
         }
@@ -141,28 +174,36 @@ impl EventStore {
 
     /// Sends events read from disk to the member that requested them.
     pub fn on_loaded(&mut self, ticket: Ticket, events: Vec<Arc<EventRecord>>, out: &mut Outbox) {
-        let Some((to, origin)) = self.loading.remove(&ticket) else { return };
-        let Some(range) = self.ranges.get(&origin).copied() else { return };
-        send_event_batch(to, origin, range, events, out);
+        let Some(PendingLoad { requester, origin }) = self.loading.remove(&ticket) else { return };
+        let Some(&range) = self.ranges.get(&origin) else { return };
+
+        send_event_batch(requester, origin, range, events, out);
     }
 
     /// Returns the events of `origin` from number `first` on, if they are in memory and on this
     /// disk: a member that lags usually lacks only the latest.
     fn cached_events(&self, origin: NodeId, first: u64) -> Option<Vec<Arc<EventRecord>>> {
         let durable = self.copies.durable(origin);
-        let is_requested = |event: &&Arc<EventRecord>| {
-            event.origin == origin && (first..=durable).contains(&event.seq)
-        };
+        let mut events = Vec::new();
         let mut next = first;
-        let is_contiguous = |event: &&Arc<EventRecord>| {
-            let follows = event.follows(next);
+
+        for event in self.recent.range(self.position_of(origin, first)..) {
+            if event.origin != origin || !(first..=durable).contains(&event.seq) {
+                continue;
+            }
+            if !event.follows(next) {
+                break;
+            }
+
             next = event.seq + 1;
-            follows
-        };
-        let events = self.recent.range(self.position_of(origin, first)..);
-        let events = events.filter(is_requested).take_while(is_contiguous).take(Self::CHUNK_SIZE);
-        let events = batch::complete_batches(events.cloned().collect());
-        (!events.is_empty()).then_some(events)
+            events.push(Arc::clone(event));
+            if events.len() == Self::CHUNK_SIZE {
+                break;
+            }
+        }
+
+        let events = batch::complete_batches(events);
+        if events.is_empty() { None } else { Some(events) }
     }
 
     /// Returns a position in `recent` at or before event `first` of `origin`.
@@ -173,26 +214,32 @@ impl EventStore {
         let later_count = self.next(origin).saturating_sub(first);
         let upper_bound =
             self.recent.len().saturating_sub(usize::try_from(later_count).unwrap_or(usize::MAX));
-        let is_at_or_before =
-            |event: &Arc<EventRecord>| event.origin == origin && event.seq <= first;
-        self.recent.iter().take(upper_bound + 1).rposition(is_at_or_before).unwrap_or(0)
+
+        self.recent
+            .iter()
+            .take(upper_bound + 1)
+            .rposition(|event| event.origin == origin && event.seq <= first)
+            .unwrap_or(0)
     }
 
     /// Requests the events in `peer_digest` that this node lacks.
     pub fn on_digest(&mut self, now: Now, from: NodeId, peer_digest: &Digest, out: &mut Outbox) {
-        for (origin, range) in &peer_digest.events {
-            if *origin == self.me {
+        for &(origin, range) in &peer_digest.events {
+            if origin == self.me {
                 self.detect_lost_events(now, range.last, out);
             }
-            let next = self.next(*origin);
-            if next <= range.last && self.accepts(*origin) {
-                // The events of a disk that went back may end within a batch of the member, and
-                // the fetch then never advances.
-                if *origin == self.me && !self.has_gone_back {
-                    self.extend_recovery(now);
-                }
-                self.request_events(now, from, *origin, next, out);
+
+            let next = self.next(origin);
+            if next > range.last || !self.accepts(origin) {
+                continue;
             }
+
+            // If the disk went back in time, its events may end within a batch of the member. The
+            // fetch then never advances, so a digest alone must not prolong the recovery.
+            if origin == self.me && !self.has_gone_back {
+                self.extend_recovery(now);
+            }
+            self.request_events(now, from, origin, next, out);
         }
     }
 
@@ -206,10 +253,12 @@ impl EventStore {
         first: u64,
         out: &mut Outbox,
     ) {
-        let is_recent = |at: &Instant| now.at.since(*at) < REPAIR_INTERVAL / 4;
-        if self.requested.get(&origin).is_some_and(is_recent) {
+        if let Some(&requested_at) = self.requested.get(&origin)
+            && now.at.since(requested_at) < REPAIR_INTERVAL / 4
+        {
             return;
         }
+
         self.requested.insert(origin, now.at);
         let request = SyncMessage::WantEvents { origin, from: first };
         out.effect(Effect::Send { to: from, message: Message::Repair(request) });
@@ -220,23 +269,30 @@ impl EventStore {
         if self.aggregator.due().is_some_and(|at| at <= now.at) {
             self.record_waiting(now, out);
         }
+
         if self.push_at.is_some_and(|at| at <= now.at) {
             self.push_at = None;
             self.push(out);
         }
+
         self.store_contiguous(now, out);
     }
 
+    /// Publishes the events of this node that have reached the disk since the last push.
     fn push(&mut self, out: &mut Outbox) {
         let events = std::mem::take(&mut self.unpushed);
         let last = events.last().map_or(0, |event| event.seq);
-        let batches = batch::split_into_messages(events, Self::MAX_PUSH_EVENTS, PUSH_SIZE);
-        // Too much for gossip: only the last number is announced, and the members fetch the events.
-        if batches.len() > 1 || batches.iter().any(|batch| batch::weight(batch) > PUSH_SIZE) {
-            return out.effect(Effect::Publish(Publication::EventNews(last)));
+        let messages = batch::split_into_messages(events, Self::MAX_PUSH_EVENTS, PUSH_SIZE);
+
+        // If the events are too much for gossip, only the last number is announced, and the members
+        // fetch the events.
+        if messages.len() > 1 || messages.iter().any(|message| batch::weight(message) > PUSH_SIZE) {
+            out.effect(Effect::Publish(Publication::EventNews(last)));
+            return;
         }
-        for batch in batches {
-            out.effect(Effect::Publish(Publication::Events(batch)));
+
+        for message in messages {
+            out.effect(Effect::Publish(Publication::Events(message)));
         }
     }
 }
@@ -249,14 +305,11 @@ fn send_event_batch(
     events: Vec<Arc<EventRecord>>,
     out: &mut Outbox,
 ) {
-    let events = batch::split_into_messages(
-        batch::complete_batches(events),
-        EventStore::CHUNK_SIZE,
-        REPAIR_SIZE,
-    )
-    .into_iter()
-    .next();
-    send(to, EventBatch { origin, held: range, events: events.unwrap_or_default() }, out);
+    let events = batch::complete_batches(events);
+    let messages = batch::split_into_messages(events, EventStore::CHUNK_SIZE, REPAIR_SIZE);
+    let first_message = messages.into_iter().next().unwrap_or_default();
+
+    send(to, EventBatch { origin, held: range, events: first_message }, out);
 }
 
 fn send(to: NodeId, batch: EventBatch, out: &mut Outbox) {

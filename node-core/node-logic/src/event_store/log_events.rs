@@ -1,4 +1,8 @@
 //! Events derived from the cluster state: each member writes them itself.
+//!
+//! All members derive the same events with the same numbers from the Raft log (invariant E6 of
+//! `event_store`). A member that has missed a part of the log cannot derive the events of that
+//! part, so its later events wait briefly while other members supply the missing ones.
 
 use std::sync::Arc;
 
@@ -9,7 +13,10 @@ use covey_types::{
 };
 
 use super::EventStore;
-use crate::outbox::{Outbox, StoreRecord};
+use crate::{
+    message::SeqRange,
+    outbox::{Outbox, StoreRecord},
+};
 
 impl EventStore {
     /// Maximum number of events that wait for missing predecessors. It exceeds the length of the
@@ -22,6 +29,7 @@ impl EventStore {
         self.pending_log_events.extend(events);
         let excess = self.pending_log_events.len().saturating_sub(Self::MAX_AHEAD);
         self.pending_log_events.drain(..excess);
+
         self.store_contiguous(now, out);
     }
 
@@ -33,13 +41,15 @@ impl EventStore {
             if event.seq < next {
                 continue;
             }
-            if event.seq > next && !self.gap_expired(now, event.origin) {
-                self.pending_log_events.push_front(event);
-                return;
-            }
+
             if event.seq > next {
+                if !self.gap_expired(now, event.origin) {
+                    self.pending_log_events.push_front(event);
+                    return;
+                }
                 self.skip_to(event.origin, event.seq, out);
             }
+
             self.gaps.remove(&event.origin);
             self.ranges.entry(event.origin).or_default().last = event.seq;
             self.step_events.push(Arc::clone(&event));
@@ -47,7 +57,7 @@ impl EventStore {
         }
     }
 
-    /// Returns `true` if the time for missing events of an origin has passed.
+    /// Returns `true` if the wait for missing events of `origin` is over. The first call starts it.
     fn gap_expired(&mut self, now: Now, origin: NodeId) -> bool {
         let since = *self.gaps.entry(origin).or_insert(now.at);
         now.at.since(since) >= Self::GAP_TIMEOUT
@@ -55,14 +65,14 @@ impl EventStore {
 
     /// Abandons the missing events before number `first`.
     pub(super) fn skip_to(&mut self, origin: NodeId, first: u64, out: &mut Outbox) {
-        self.ranges
-            .insert(origin, crate::message::SeqRange { first, last: first.saturating_sub(1) });
+        self.ranges.insert(origin, SeqRange { first, last: first.saturating_sub(1) });
         out.record(StoreRecord::EventsFrom { origin, first });
     }
 
     /// Returns the time at which missing events are abandoned.
     pub(super) fn gap_timeout(&self) -> Option<Instant> {
-        let since = self.gaps.get(&self.pending_log_events.front()?.origin)?;
+        let waiting = self.pending_log_events.front()?;
+        let since = self.gaps.get(&waiting.origin)?;
         Some(*since + Self::GAP_TIMEOUT)
     }
 }

@@ -1,4 +1,9 @@
 //! State machine of the event store.
+//!
+//! The node appends its events here, and calls `finish_step` after each *step*, the handling of one
+//! input. An event gets the next number of its *origin*, the node that created it, is written to
+//! disk at the end of the step, and is pushed to the members once that write has completed. Labels
+//! such as E2 refer to the invariants in the parent module.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -15,7 +20,7 @@ use covey_types::{
 };
 
 use super::{
-    EventLag, Retention, aggregator::Aggregator, batch, copies::EventCopies,
+    EventLag, Retention, aggregator::Aggregator, batch, copies::EventCopies, exchange::PendingLoad,
     recovery::EventRecovery, retention::Schedule,
 };
 use crate::{
@@ -29,7 +34,9 @@ pub struct EventStore {
     /// Nodes whose latest event is dated in the future, with the time of its arrival.
     fast_clocks: BTreeMap<NodeId, Instant>,
     pub(super) me: NodeId,
+    /// Numbers of the events that this node holds, per origin.
     pub(super) ranges: BTreeMap<NodeId, SeqRange>,
+    /// Latest events of all origins, in the order of their arrival.
     pub(super) recent: VecDeque<Arc<EventRecord>>,
     /// Approximate size of the latest events in bytes.
     recent_weight: usize,
@@ -38,10 +45,11 @@ pub struct EventStore {
     pub(super) step_events: Vec<Arc<EventRecord>>,
     /// Events of pending disk writes.
     unsynced: BTreeMap<Ticket, Vec<Arc<EventRecord>>>,
+    /// Events of this node that are on disk and wait for the push at `push_at`.
     pub(super) unpushed: Vec<Arc<EventRecord>>,
     pub(super) push_at: Option<Instant>,
-    /// Requesting member and origin of each disk read.
-    pub(super) loading: BTreeMap<Ticket, (NodeId, NodeId)>,
+    /// Disk reads that are under way for other members.
+    pub(super) loading: BTreeMap<Ticket, PendingLoad>,
     /// Time of the last request for missing events, per origin.
     pub(super) requested: BTreeMap<NodeId, Instant>,
     /// For each origin, the time since which members have reported its next event as dropped.
@@ -55,6 +63,7 @@ pub struct EventStore {
     pub(super) has_gone_back: bool,
     pub(super) copies: EventCopies,
     pub(super) aggregator: Aggregator,
+    /// Schedule of the retention, which drops old events.
     schedule: Schedule,
 }
 
@@ -84,6 +93,7 @@ impl EventStore {
     ) -> Self {
         let durable = ranges.iter().map(|(origin, range)| (*origin, range.last)).collect();
         let schedule = Schedule::new(now, retention, events.iter().map(|event| event.stamp.wall));
+
         Self {
             me,
             ranges,
@@ -122,8 +132,10 @@ impl EventStore {
     #[must_use]
     pub fn lags(&self, members: impl Iterator<Item = NodeId>) -> Vec<EventLag> {
         let own_last = self.copies.durable(self.me);
-        let peers = members.filter(|member| *member != self.me);
-        peers.map(|member| self.copies.lag(member, own_last)).collect()
+        members
+            .filter(|member| *member != self.me)
+            .map(|member| self.copies.lag(member, own_last))
+            .collect()
     }
 
     /// Returns the time against which the age of data is measured for deletion. A wrong wall clock
@@ -146,7 +158,11 @@ impl EventStore {
         let node = event.origin;
         if event.payload.is_cluster_change() || !now.wall.is_far_behind(event.stamp.wall) {
             self.fast_clocks.remove(&node);
-        } else if self.fast_clocks.insert(node, now.at).is_none() {
+            return;
+        }
+
+        // Only the first of consecutive events from the future is reported.
+        if self.fast_clocks.insert(node, now.at).is_none() {
             out.event(EventKind::ClockAhead { node });
         }
     }
@@ -160,15 +176,19 @@ impl EventStore {
     /// Appends an event of this node. A repeated automatic event is deferred, and counted.
     pub fn append(&mut self, now: Now, actor: Option<NodeId>, kind: EventKind, out: &mut Outbox) {
         if let Some(subject) = kind.subject() {
-            if let (None, Some(group)) = (actor, kind.group())
+            if actor.is_none()
+                && let Some(group) = kind.group()
                 && self.aggregator.try_defer(now, (group, subject.clone()), &kind)
             {
                 return;
             }
+
+            // Deferred events go first, so that the latest event of a subject shows its state.
             if self.aggregator.has_deferred(&subject) {
                 self.record_waiting(now, out);
             }
         }
+
         self.record(now, actor, kind, out);
     }
 
@@ -179,6 +199,7 @@ impl EventStore {
         }
     }
 
+    /// Appends an event of this node without aggregation, or buffers it during a recovery.
     fn record(&mut self, now: Now, actor: Option<NodeId>, kind: EventKind, out: &mut Outbox) {
         if let Some(kind) = self.buffer_during_recovery(now, actor, kind, out) {
             let stamp = out.event_stamp(now);
@@ -196,6 +217,7 @@ impl EventStore {
     ) {
         let range = self.ranges.entry(self.me).or_default();
         range.last += 1;
+
         let event =
             Arc::new(EventRecord { origin: self.me, seq: range.last, stamp, actor, payload: kind });
         self.step_events.push(Arc::clone(&event));
@@ -218,31 +240,36 @@ impl EventStore {
         out: &mut Outbox,
     ) -> Result<Option<Receipt>, ReportError> {
         AppEvent::check(&reports)?;
-        let is_unknown = |parent: &EventId| !self.is_known(*parent);
-        if let Some(parent) = reports.iter().filter_map(|report| report.parent).find(is_unknown) {
-            return Err(ReportError::UnknownParent { parent });
+        for report in &reports {
+            if let Some(parent) = report.parent
+                && !self.is_known(parent)
+            {
+                return Err(ReportError::UnknownParent { parent });
+            }
         }
-        let first = self.ranges.get(&self.me).copied().unwrap_or_default().next();
+
+        let first = self.next(self.me);
         let count = u32::try_from(reports.len()).unwrap_or(u32::MAX);
         for (index, report) in (0..).zip(reports) {
-            let batch = (count > 1).then_some(BatchPlace { index, size: count });
+            let batch = if count > 1 { Some(BatchPlace { index, size: count }) } else { None };
             let kind = EventKind::Reported(AppEvent { class, batch, ..report });
             // Bypasses `append`, because deferred repetitions must not be recorded between the
             // events of a batch.
             self.record(now, Some(actor), kind, out);
         }
+
         let receipt = Receipt { origin: self.me, first, count, copies: 1 };
         if class == EventClass::Local {
             return Ok(Some(receipt));
         }
+
         self.copies.add_waiter(now, ticket, receipt);
         Ok(None)
     }
 
     /// Returns `true` if the event is known to exist, even if dropped since.
     fn is_known(&self, event: EventId) -> bool {
-        let range = self.ranges.get(&event.origin);
-        range.is_some_and(|range| (1..=range.last).contains(&event.seq))
+        self.ranges.get(&event.origin).is_some_and(|range| (1..=range.last).contains(&event.seq))
     }
 
     /// Associates the events of the step with the disk write `ticket`.
@@ -254,21 +281,29 @@ impl EventStore {
 
     /// Releases events for publication once they are on disk.
     pub fn on_appended(&mut self, now: Now, ticket: Ticket) {
-        let events = self.unsynced.remove(&ticket).unwrap_or_default();
+        let Some(events) = self.unsynced.remove(&ticket) else { return };
+
         for event in events {
             self.copies.on_written(self.me, event.origin, event.seq);
             if event.payload.is_cluster_change() {
                 self.copies.cancel_ack(event.origin);
             }
+
+            // Own events with lower numbers were recovered from the members, so they need no push.
             if event.origin == self.me && event.seq >= self.first_own_seq {
-                let is_urgent =
-                    event.report().is_some_and(|report| report.class == EventClass::Replicated);
-                let delay = if is_urgent { PUSH_DELAY } else { Self::COLLECT_DELAY };
-                let at = now.at + delay;
-                self.push_at = Some(self.push_at.map_or(at, |due| due.min(at)));
-                self.unpushed.push(event);
+                self.schedule_push(now, event);
             }
         }
+    }
+
+    /// Queues an event for the next push, which comes sooner if a client waits for a replica.
+    fn schedule_push(&mut self, now: Now, event: Arc<EventRecord>) {
+        let is_urgent = event.report().is_some_and(|report| report.class == EventClass::Replicated);
+        let delay = if is_urgent { PUSH_DELAY } else { Self::COLLECT_DELAY };
+        let due = now.at + delay;
+
+        self.push_at = Some(self.push_at.unwrap_or(due).min(due));
+        self.unpushed.push(event);
     }
 
     /// Handles a failed disk write.
@@ -312,6 +347,7 @@ impl EventStore {
                 range.first = range.first.max(*first);
             }
         }
+
         self.schedule.on_run_finished(now, has_more);
     }
 
@@ -321,9 +357,11 @@ impl EventStore {
         if self.is_recovering() {
             self.end_recovery_if_due(now, context() == StoreContext::Single, out);
         }
-        let has_live_peer = || context() == StoreContext::PeerUp;
-        self.copies.finish_step(now, self.me, has_live_peer, out);
+
+        self.copies.finish_step(now, self.me, || context() == StoreContext::PeerUp, out);
+
         if self.schedule.next_timeout().is_some_and(|at| at <= now.at) {
+            // Own events are dropped only once a second member has them, if there is one (E4).
             let is_only_member = context() == StoreContext::Single;
             let own_limit = if is_only_member {
                 self.copies.durable(self.me)
@@ -339,34 +377,48 @@ impl EventStore {
     /// Returns the time at which [`Self::on_timeout`] or [`Self::finish_step`] is due.
     #[must_use]
     pub fn next_timeout(&self) -> Option<Instant> {
-        let copies = self.copies.next_timeout(self.me);
-        let due = self.push_at.into_iter().chain(copies).chain(self.gap_timeout());
-        let due = due.chain(self.recovery_timeout()).chain(self.aggregator.due());
-        due.chain(self.schedule.next_timeout()).min()
+        let timeouts = [
+            self.push_at,
+            self.copies.next_timeout(self.me),
+            self.gap_timeout(),
+            self.recovery_timeout(),
+            self.aggregator.due(),
+            self.schedule.next_timeout(),
+        ];
+        timeouts.into_iter().flatten().min()
     }
 
+    /// Adds an event to the disk write of this step, and to the latest events in memory.
     pub(super) fn store(&mut self, event: Arc<EventRecord>, out: &mut Outbox) {
         out.record(StoreRecord::Event(Arc::clone(&event)));
         self.recent_weight += event.weight();
+
         // Evicts before the push, because exceeding the capacity would double the allocation.
-        while let Some(oldest) =
-            self.recent.front().filter(|oldest| self.is_evictable(oldest, &event))
+        while let Some(oldest) = self.recent.front()
+            && self.is_evictable(oldest, &event)
         {
             self.recent_weight = self.recent_weight.saturating_sub(oldest.weight());
-            drop(self.recent.pop_front());
+            self.recent.pop_front();
         }
+
         self.recent.push_back(event);
     }
 
     /// Returns `true` if the oldest event in memory may be dropped for the newest.
     fn is_evictable(&self, oldest: &EventRecord, newest: &EventRecord) -> bool {
-        let age = newest.stamp.wall.0.saturating_sub(oldest.stamp.wall.0);
-        let is_awaited = || {
-            let is_recent = oldest.origin == self.me && age < Self::UNACKED_RETENTION_MS;
-            is_recent && self.copies.has_pending_acks(oldest.seq)
-        };
-        let is_full = self.recent.len() >= Self::RECENT_CAPACITY;
-        self.recent_weight > Self::MAX_RECENT_BYTES || (is_full && !is_awaited())
+        if self.recent_weight > Self::MAX_RECENT_BYTES {
+            return true;
+        }
+        if self.recent.len() < Self::RECENT_CAPACITY {
+            return false;
+        }
+
+        // A young event of this node stays beyond the capacity while a member still lacks it.
+        let age_ms = newest.stamp.wall.0.saturating_sub(oldest.stamp.wall.0);
+        let is_awaited = oldest.origin == self.me
+            && age_ms < Self::UNACKED_RETENTION_MS
+            && self.copies.has_pending_acks(oldest.seq);
+        !is_awaited
     }
 }
 

@@ -1,5 +1,8 @@
-//! Recovery of this node's events after its disk was lost or went back in time: events held by
-//! other members are fetched before new ones get a number.
+//! Recovery of this node's events after its disk was lost or went back in time.
+//!
+//! Other members may still hold events that this node has forgotten. The node fetches them first,
+//! and buffers its new events meanwhile, so that its numbers have neither gaps nor repetitions.
+//! Numbers that no member supplies in time are recorded as lost.
 
 use std::time::Duration;
 
@@ -19,7 +22,15 @@ pub(super) struct EventRecovery {
     /// End of the wait.
     until: Instant,
     /// New events, which get their numbers after the recovery.
-    event_kinds: Vec<(Stamp, Option<NodeId>, EventKind)>,
+    buffered: Vec<BufferedEvent>,
+}
+
+/// Event of this node that has no number yet.
+#[derive(Debug)]
+struct BufferedEvent {
+    stamp: Stamp,
+    actor: Option<NodeId>,
+    kind: EventKind,
 }
 
 impl EventStore {
@@ -29,7 +40,7 @@ impl EventStore {
     const QUIET_PERIOD: Duration = Duration::from_secs(3);
     /// Maximum number of events that are buffered during the recovery; they take some megabytes.
     const MAX_BUFFERED: usize = 10_000;
-    /// Highest number that is believed of a member, so that the numbers after it cannot overflow.
+    /// Limit of the numbers that a member may report, so that later numbers cannot overflow.
     const MAX_REPORTED_SEQ: u64 = 1 << 62;
 
     /// Numbers new events from `from` on; if earlier events may exist that this disk lacks, they
@@ -44,7 +55,7 @@ impl EventStore {
         self.first_own_seq = from;
         if self.next(self.me) < from {
             let until = now.at + Self::FIRST_RECOVERY_TIMEOUT;
-            self.recovery = Some(EventRecovery { until, event_kinds: Vec::new() });
+            self.recovery = Some(EventRecovery { until, buffered: Vec::new() });
         }
     }
 
@@ -63,10 +74,12 @@ impl EventStore {
         out: &mut Outbox,
     ) -> Option<EventKind> {
         let Some(recovery) = &mut self.recovery else { return Some(kind) };
-        recovery.event_kinds.push((out.event_stamp(now), actor, kind));
-        if recovery.event_kinds.len() >= Self::MAX_BUFFERED {
+
+        recovery.buffered.push(BufferedEvent { stamp: out.event_stamp(now), actor, kind });
+        if recovery.buffered.len() >= Self::MAX_BUFFERED {
             self.complete_recovery(now, out);
         }
+
         None
     }
 
@@ -81,7 +94,10 @@ impl EventStore {
     /// published only once they are on disk, so a missing event shows that the disk lost its latest
     /// data, as in a restore from an image. The missing events are then fetched.
     pub(super) fn detect_lost_events(&mut self, now: Now, last: u64, out: &mut Outbox) {
-        if self.recovery.is_none() && (self.next(self.me)..Self::MAX_REPORTED_SEQ).contains(&last) {
+        let is_missing_here = last >= self.next(self.me);
+        let is_plausible = last < Self::MAX_REPORTED_SEQ;
+
+        if is_missing_here && is_plausible && !self.is_recovering() {
             self.has_gone_back = true;
             self.begin_recovery(now, last + 1);
             out.effect(Effect::OwnEventsLost { last });
@@ -106,18 +122,22 @@ impl EventStore {
 
     /// Ends the recovery: records the numbers that stay lost, and numbers the buffered events.
     fn complete_recovery(&mut self, now: Now, out: &mut Outbox) {
-        let Some(EventRecovery { event_kinds: buffered_events, .. }) = self.recovery.take() else {
-            return;
-        };
+        let Some(EventRecovery { buffered, .. }) = self.recovery.take() else { return };
+
         let next = self.next(self.me);
         if next < self.first_own_seq {
             let loss_event = EventKind::EventsLost { from: next, to: self.first_own_seq - 1 };
             self.skip_lost_events(self.me, self.first_own_seq, out);
-            let stamp =
-                buffered_events.first().map_or_else(|| out.event_stamp(now), |(stamp, ..)| *stamp);
+
+            // The loss is numbered before the buffered events, so its stamp must not be later.
+            let stamp = match buffered.first() {
+                Some(first) => first.stamp,
+                None => out.event_stamp(now),
+            };
             self.append_numbered(stamp, None, loss_event, out);
         }
-        for (stamp, actor, kind) in buffered_events {
+
+        for BufferedEvent { stamp, actor, kind } in buffered {
             self.append_numbered(stamp, actor, kind, out);
         }
     }

@@ -1,4 +1,8 @@
-//! Retention of events.
+//! Retention of events: when the oldest are dropped, and up to which date.
+//!
+//! A wall clock that jumps ahead would make every event look expired. Ages are therefore measured
+//! against a *trusted time*, which follows the wall clock only at a bounded rate. The deletion
+//! itself is left to the node's database.
 
 use std::time::Duration;
 
@@ -31,6 +35,7 @@ impl Default for Retention {
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Schedule {
     pub(super) retention: Retention,
+    /// Time of the next run.
     due: Instant,
     /// `true` while the disk drops events.
     is_running: bool,
@@ -55,11 +60,17 @@ impl Schedule {
         let mut dates: Vec<Wall> = dates.filter(|date| date.is_set()).collect();
         dates.sort_unstable();
         let latest = dates.last().copied().unwrap_or(now.wall);
-        let before_leap = dates.iter().zip(dates.iter().skip(1)).find(|(before, after)| {
-            after.since(**before) > Self::MAX_TRUSTED_GAP
-                && latest.since(**after) < Self::MAX_TRUSTED_GAP
-        });
-        let wall = before_leap.map_or(latest, |(before, _)| *before);
+
+        let mut wall = latest;
+        for (&before, &after) in dates.iter().zip(dates.iter().skip(1)) {
+            let is_jump = after.since(before) > Self::MAX_TRUSTED_GAP;
+            let is_recent = latest.since(after) < Self::MAX_TRUSTED_GAP;
+            if is_jump && is_recent {
+                wall = before;
+                break;
+            }
+        }
+
         Self {
             retention,
             due: now.at + Self::INTERVAL,
@@ -91,15 +102,19 @@ impl Schedule {
         if self.is_running || now.at < self.due {
             return None;
         }
+
         self.is_running = true;
-        let age = self.retention.age.saturating_millis();
         self.trusted = Now { wall: self.trusted_time(now), ..now };
-        let before = Wall(self.trusted.wall.min(now.wall).0.saturating_sub(age));
+
+        // An event has to be old by both the trusted time and the wall clock.
+        let reference = self.trusted.wall.min(now.wall);
+        let before = Wall(reference.0.saturating_sub(self.retention.age.saturating_millis()));
         Some(Expiry { before, bytes: self.retention.bytes, own: (me, last) })
     }
 
+    /// Returns the time of the next run; `None` while a run is under way.
     pub(super) fn next_timeout(&self) -> Option<Instant> {
-        (!self.is_running).then_some(self.due)
+        if self.is_running { None } else { Some(self.due) }
     }
 }
 

@@ -1,6 +1,11 @@
 //! Anti-entropy: two nodes compare digests and send each other the missing data.
+//!
+//! This repairs whatever gossip has lost. A sync session narrows the differences down in three
+//! steps: one hash of all data, then an *outline* with a hash per group of nodes and per bucket of
+//! shared values, and finally a *digest* with the exact versions in the groups that differ. The
+//! documentation of `SyncMessage` shows the order of the messages.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, ops::RangeInclusive};
 
 use covey_types::{hlc::Stamp, ids::NodeId, limits::REPAIR_SIZE, time::Now};
 
@@ -13,12 +18,14 @@ use crate::{
         sync_session::SyncState,
     },
     message::{
-        Digest, GossipDelta, Message, NodeDigest, SeqRange, ShardDelta, StateOutline, SyncMessage,
+        Digest, GossipDelta, Message, NodeDigest, SeqRange, ShardDelta, ShardDigest, StateOutline,
+        SyncMessage,
     },
     outbox::{Effect, InternalEvent, Outbox},
     records::{RecordKind, SharedKey},
 };
 
+/// Numbers of the events that the event store holds, per origin.
 type SeqRanges = BTreeMap<NodeId, SeqRange>;
 
 impl GossipState {
@@ -66,6 +73,7 @@ impl GossipState {
         if !matches!(message, SyncMessage::Offer { .. } | SyncMessage::Busy { .. }) {
             self.sessions.extend_timeout(now, from);
         }
+
         match message {
             SyncMessage::Offer { session, hash } => {
                 self.on_offer(now, from, session, hash, events, out);
@@ -96,9 +104,10 @@ impl GossipState {
                     send(from, SyncMessage::Lack(own_digest), out);
                 }
             }
-            SyncMessage::Lack(peer_state) => {
-                self.send_missing(from, &peer_state, out);
+            SyncMessage::Lack(peer_digest) => {
+                self.send_missing(from, &peer_digest, out);
                 send(from, SyncMessage::Complete, out);
+
                 // The peer sent the data that this node lacked before its `Lack` message, so the
                 // session is complete.
                 self.sessions.finish_different(now, from);
@@ -108,12 +117,13 @@ impl GossipState {
                 self.sessions.finish_different(now, from);
                 out.internal_event(InternalEvent::Synced(from));
             }
-            SyncMessage::Buckets(peer_state) => self.on_buckets(from, &peer_state, out),
+            SyncMessage::Buckets(peer_buckets) => self.on_buckets(from, &peer_buckets, out),
             SyncMessage::WantShared(keys) => self.send_shared(from, &keys, out),
             SyncMessage::WantShard { origin, incarnation, kind, from: version } => {
                 if let Some(replica) = self.holdings.get(&origin)
                     && replica.incarnation() >= incarnation
                 {
+                    // The peer's version means nothing in a later incarnation.
                     let start = if replica.incarnation() == incarnation { version } else { 0 };
                     send_shard(from, replica.shard(kind), start, out);
                 }
@@ -125,9 +135,12 @@ impl GossipState {
             }
             SyncMessage::Changes(_) | SyncMessage::WantEvents { .. } | SyncMessage::Events(_) => {}
         }
+
+        // The message may have ended the active session.
         self.start_next_session(now, events, out);
     }
 
+    /// Answers the offer of a session, which carries the hash of all data of the peer.
     fn on_offer(
         &mut self,
         now: Now,
@@ -139,6 +152,7 @@ impl GossipState {
     ) {
         let is_equal = self.hash(events) == hash;
         self.sessions.set_equal(from, is_equal);
+
         if is_equal {
             out.internal_event(InternalEvent::Synced(from));
             send(from, SyncMessage::Equal, out);
@@ -151,6 +165,7 @@ impl GossipState {
         }
     }
 
+    /// Answers the peer's outline with the details of the buckets and groups that differ.
     fn on_outline(
         &self,
         from: NodeId,
@@ -165,6 +180,7 @@ impl GossipState {
         if !buckets.is_empty() {
             send(from, SyncMessage::Buckets(self.shared.buckets(&buckets)), out);
         }
+
         let groups = self.outline(events).differing_groups(peer_outline);
         let digest = self.digest_of(groups, events);
         send(from, SyncMessage::Compare { session, digest }, out);
@@ -172,11 +188,11 @@ impl GossipState {
 
     /// Returns `true` if the session is active on this node too. If this node is busy with another
     /// peer, postpones the session instead.
-    fn is_current(&mut self, now: Now, peer: NodeId, turn: u64, out: &mut Outbox) -> bool {
-        match self.sessions.state(now, peer, turn) {
+    fn is_current(&mut self, now: Now, peer: NodeId, session: u64, out: &mut Outbox) -> bool {
+        match self.sessions.state(now, peer, session) {
             SyncState::Current => true,
             SyncState::Busy => {
-                self.postpone_session(peer, turn, out);
+                self.postpone_session(peer, session, out);
                 false
             }
             SyncState::Over => false,
@@ -195,44 +211,56 @@ impl GossipState {
         let peer_copies: BTreeMap<NodeId, &NodeDigest> =
             peer_digest.nodes.iter().map(|digest| (digest.origin, digest)).collect();
         let mut diverged_shards = Vec::new();
+
         for (shard_index, kind) in RecordKind::ALL.into_iter().enumerate() {
-            for group in &peer_digest.groups {
-                for (origin, replica) in
-                    self.holdings.range(lowest_of_group(*group)..=highest_of_group(*group))
-                {
-                    let shard = replica.shard(kind);
-                    let peer_shard = match peer_copies.get(origin) {
-                        Some(peer_copy) if peer_copy.incarnation > replica.incarnation() => {
-                            continue;
-                        }
-                        Some(peer_copy) if peer_copy.incarnation == replica.incarnation() => {
-                            peer_copy.shards.get(shard_index).copied()
-                        }
-                        Some(_) | None => None,
-                    };
-                    let Some(peer_shard) = peer_shard else {
-                        send_shard(to, shard, 0, out);
-                        continue;
-                    };
-                    let own_shard = shard.digest();
-                    if peer_shard.version != own_shard.version || peer_shard.hash == own_shard.hash
-                    {
-                        send_shard(to, shard, peer_shard.version, out);
-                        continue;
+            let replicas = peer_digest
+                .groups
+                .iter()
+                .flat_map(|group| self.holdings.range(nodes_of_group(*group)));
+
+            for (&origin, replica) in replicas {
+                let shard = replica.shard(kind);
+                let peer_shard = match peer_copies.get(&origin) {
+                    // The records on this node are obsolete, so there is nothing to send.
+                    Some(copy) if copy.incarnation > replica.incarnation() => continue,
+                    Some(copy) if copy.incarnation == replica.incarnation() => {
+                        copy.shards.get(shard_index).copied()
                     }
-                    // With equal versions but different hashes, the origin is right; between two
-                    // other nodes, the greater hash wins.
-                    if *origin != self.me && (*origin == to || peer_shard.hash > own_shard.hash) {
-                        diverged_shards.push((*origin, kind));
-                    } else {
-                        send_delta(to, shard.full_copy(), out);
-                    }
+                    _ => None,
+                };
+                let Some(peer_shard) = peer_shard else {
+                    send_shard(to, shard, 0, out);
+                    continue;
+                };
+
+                let own_shard = shard.digest();
+                let has_diverged =
+                    peer_shard.version == own_shard.version && peer_shard.hash != own_shard.hash;
+                if !has_diverged {
+                    send_shard(to, shard, peer_shard.version, out);
+                } else if self.yields_to(to, origin, own_shard, peer_shard) {
+                    diverged_shards.push((origin, kind));
+                } else {
+                    send_delta(to, shard.full_copy(), out);
                 }
             }
         }
+
         for (origin, kind) in diverged_shards {
             send(to, SyncMessage::WantWhole { origin, kind }, out);
         }
+    }
+
+    /// Whether this node's copy of a diverged shard of `origin` gives way to the copy of `peer`.
+    fn yields_to(
+        &self,
+        peer: NodeId,
+        origin: NodeId,
+        own_shard: ShardDigest,
+        peer_shard: ShardDigest,
+    ) -> bool {
+        // The origin is always right. Between two other nodes, the greater hash wins.
+        origin != self.me && (origin == peer || peer_shard.hash > own_shard.hash)
     }
 
     /// Compares the stamps in the peer's buckets: sends the values that are newer here, and
@@ -249,20 +277,20 @@ impl GossipState {
             .flat_map(|(_, keys)| keys)
             .map(|(key, stamp)| (key, *stamp))
             .collect();
-        let newer_keys: Vec<SharedKey> = self
-            .shared
-            .buckets(&bucket_ids)
-            .into_iter()
-            .flat_map(|(_, keys)| keys)
-            .filter(|(key, stamp)| peer_stamps.get(key).is_none_or(|peer_stamp| peer_stamp < stamp))
-            .map(|(key, _)| key)
-            .collect();
+
+        let mut newer_keys = Vec::new();
+        for (_, own_stamps) in self.shared.buckets(&bucket_ids) {
+            for (key, own_stamp) in own_stamps {
+                if peer_stamps.get(&key).is_none_or(|peer_stamp| *peer_stamp < own_stamp) {
+                    newer_keys.push(key);
+                }
+            }
+        }
         self.send_shared(from, &newer_keys, out);
+
         let older_keys: Vec<SharedKey> = peer_stamps
             .into_iter()
-            .filter(|(key, stamp)| {
-                self.shared.stamp(key).is_none_or(|own_stamp| own_stamp < *stamp)
-            })
+            .filter(|(key, peer_stamp)| self.shared.is_newer(key, *peer_stamp))
             .map(|(key, _)| key.clone())
             .collect();
         if !older_keys.is_empty() {
@@ -280,40 +308,49 @@ impl GossipState {
     /// Returns a hash of all data; `events` are the ranges in the event store.
     #[must_use]
     pub fn hash(&self, events: &SeqRanges) -> u64 {
-        let shared =
-            self.shared.digest().into_iter().map(|(bucket, hash)| mix([bucket.into(), hash]));
-        let events = events.iter().map(|(origin, range)| event_mark(*origin, *range));
-        mix([
-            self.records_hash,
-            shared.fold(0, std::ops::BitXor::bitxor),
-            events.fold(0, std::ops::BitXor::bitxor),
-        ])
+        let mut shared_hash = 0;
+        for (bucket, hash) in self.shared.digest() {
+            shared_hash ^= mix([u64::from(bucket), hash]);
+        }
+
+        let mut events_hash = 0;
+        for (origin, range) in events {
+            events_hash ^= event_mark(*origin, *range);
+        }
+
+        mix([self.records_hash, shared_hash, events_hash])
     }
 
     /// Returns a hash for each group of nodes and each bucket of shared values. A group consists of
     /// the nodes whose ids have the same first byte.
     fn outline(&self, events: &SeqRanges) -> StateOutline {
-        let mut groups: BTreeMap<u8, u64> = BTreeMap::new();
-        let holdings = self.holdings.iter().map(|(origin, replica)| (*origin, replica.mark()));
+        let record_marks = self.holdings.iter().map(|(origin, replica)| (*origin, replica.mark()));
         let event_marks =
             events.iter().map(|(origin, range)| (*origin, event_mark(*origin, *range)));
-        for (origin, mark) in holdings.chain(event_marks).filter(|(_, mark)| *mark > 0) {
-            *groups.entry(group_of(origin)).or_default() ^= mark;
+
+        let mut groups: BTreeMap<u8, u64> = BTreeMap::new();
+        for (origin, mark) in record_marks.chain(event_marks) {
+            // An empty replica has the hash 0, and must look the same as a missing replica.
+            if mark > 0 {
+                *groups.entry(group_of(origin)).or_default() ^= mark;
+            }
         }
+
         StateOutline { groups: groups.into_iter().collect(), shared: self.shared.digest() }
     }
 
     /// Returns the digest of the nodes in some groups.
     pub(super) fn digest_of(&self, groups: Vec<u8>, events: &SeqRanges) -> Digest {
         let mut digest = Digest { groups, ..Digest::default() };
-        for group in &digest.groups {
-            let first = lowest_of_group(*group);
-            let last = highest_of_group(*group);
-            let holdings = self.holdings.range(first..=last);
-            digest.nodes.extend(holdings.filter_map(|(_, replica)| replica.digest()));
-            let event_ranges = events.range(first..=last);
+
+        for &group in &digest.groups {
+            let replicas = self.holdings.range(nodes_of_group(group));
+            digest.nodes.extend(replicas.filter_map(|(_, replica)| replica.digest()));
+
+            let event_ranges = events.range(nodes_of_group(group));
             digest.events.extend(event_ranges.map(|(origin, range)| (*origin, *range)));
         }
+
         digest
     }
 }
@@ -323,28 +360,24 @@ fn group_of(origin: NodeId) -> u8 {
     group
 }
 
-/// Returns the lowest node id of a group.
-fn lowest_of_group(group: u8) -> NodeId {
-    let mut id = [0; 32];
-    id[0] = group;
-    NodeId(id)
-}
+/// Returns the range of the node ids whose first byte is `group`.
+fn nodes_of_group(group: u8) -> RangeInclusive<NodeId> {
+    let mut lowest = [0; 32];
+    let mut highest = [u8::MAX; 32];
+    lowest[0] = group;
+    highest[0] = group;
 
-/// Returns the highest node id of a group.
-fn highest_of_group(group: u8) -> NodeId {
-    let mut id = [u8::MAX; 32];
-    id[0] = group;
-    NodeId(id)
+    NodeId(lowest)..=NodeId(highest)
 }
 
 /// Returns the hash of an origin's events. Only the end of the range counts, because each node has
 /// its own retention.
 fn event_mark(origin: NodeId, range: SeqRange) -> u64 {
-    // The input has fewer words than that of a hash of node records, so the two kinds of hashes
-    // differ.
+    // The hash of node records mixes more words than this, so the two kinds of hashes differ.
     mix(words(&origin.0).chain([range.last]))
 }
 
+/// Sends the changes of a shard after version `from`, if there are any.
 fn send_shard(to: NodeId, shard: &Shard, from: u64, out: &mut Outbox) {
     for delta in shard.changes_after(from, REPAIR_SIZE) {
         send_delta(to, delta, out);

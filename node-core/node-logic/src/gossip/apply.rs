@@ -1,18 +1,18 @@
 //! Application of received changes, and requests for missing ones.
+//!
+//! Changes arrive here both from gossip and from anti-entropy. Shared values can be merged in any
+//! order. A *shard*, one node's records of one kind, has numbered changes that must be applied
+//! without a gap, so a delta that starts too late is dropped and requested again with the rest.
 
 use covey_types::{
-    hlc::Stamp,
-    ids::NodeId,
-    limits::REPAIR_INTERVAL,
-    time::{Instant, Now},
-    wire::OpenEnum as _,
+    hlc::Stamp, ids::NodeId, limits::REPAIR_INTERVAL, time::Now, wire::OpenEnum as _,
 };
 
 use crate::{
     gossip::{GossipState, anti_entropy::send, node_copy::NodeCopy, shard::ShardId},
     message::{GossipDelta, ShardDelta, SyncMessage},
     outbox::{InternalEvent, Outbox, StoreRecord},
-    records::{NodeRecord, NodeRecordKey, SharedKey, SharedWrite},
+    records::{NodeRecord, SharedKey, SharedWrite},
 };
 
 impl GossipState {
@@ -30,16 +30,7 @@ impl GossipState {
     ) {
         match delta {
             GossipDelta::Shard(delta) => {
-                // The kind of a key from a later protocol version is unknown, so such a key is
-                // accepted.
-                let has_shard_kind =
-                    |key: &NodeRecordKey| key.as_later().is_some() || key.kind() == delta.kind;
-                let are_keys_valid = delta.changes.iter().all(|(_, key, _)| has_shard_kind(key));
-                if delta.origin != self.me
-                    && is_member(delta.origin)
-                    && delta.to >= delta.from
-                    && are_keys_valid
-                {
+                if delta.origin != self.me && is_member(delta.origin) && is_well_formed(&delta) {
                     self.on_shard(now, from, delta, out);
                 }
             }
@@ -51,9 +42,7 @@ impl GossipState {
             GossipDelta::SharedHints(hints) => {
                 let missing_keys: Vec<SharedKey> = hints
                     .into_iter()
-                    .filter(|(key, stamp)| {
-                        self.shared.stamp(key).is_none_or(|own_stamp| own_stamp < *stamp)
-                    })
+                    .filter(|(key, stamp)| self.shared.is_newer(key, *stamp))
                     .map(|(key, _)| key)
                     .collect();
                 if !missing_keys.is_empty() {
@@ -71,67 +60,52 @@ impl GossipState {
         }
     }
 
+    /// Applies the changes of a shard if they continue this node's replica.
     fn on_shard(&mut self, now: Now, from: NodeId, delta: ShardDelta, out: &mut Outbox) {
         let ShardDelta { origin, incarnation, kind, from: start, to, whole: is_whole, changes } =
             delta;
-        // Advances the clock and the epochs past those in the records.
+        let id = ShardId { origin, incarnation, kind };
+
         for (_, _, value) in &changes {
-            match value.as_ref().map(NodeRecord::known) {
-                Some(NodeRecord::Claim(claim)) => {
-                    let (wall, counter) = claim.since;
-                    out.follow(now, Stamp { wall, counter, node: origin });
-                    out.observe_epoch(now, claim.epoch, origin);
-                }
-                Some(NodeRecord::Agent(status)) => {
-                    out.observe_epoch(now, status.epoch.max(status.crash_epoch), origin);
-                }
-                Some(NodeRecord::Snapshot(record)) => out.observe_epoch(now, record.epoch, origin),
-                Some(NodeRecord::Spare(epoch)) => out.observe_epoch(now, *epoch, origin),
-                Some(
-                    NodeRecord::Summary(_)
-                    | NodeRecord::Views(_)
-                    | NodeRecord::Migration(_)
-                    | NodeRecord::Data(_)
-                    | NodeRecord::Later(_)
-                    | NodeRecord::StartFailure(_)
-                    | NodeRecord::Unmet(_)
-                    | NodeRecord::Images(_)
-                    | NodeRecord::Forwarding(_),
-                )
-                | None => {}
+            if let Some(record) = value {
+                observe_record(now, origin, record.known(), out);
             }
         }
-        let id = ShardId { origin, incarnation, kind };
-        let replica =
-            self.holdings.get(&origin).filter(|replica| replica.incarnation() >= incarnation);
-        match replica {
+
+        match self.holdings.get(&origin) {
+            // An incarnation never gives way to an older one (R2).
             Some(replica) if replica.incarnation() > incarnation => return,
-            Some(replica) => {
-                let version = replica.shard(kind).digest().version;
+            Some(replica) if replica.incarnation() == incarnation => {
+                let version = replica.shard(kind).version();
                 if start > version {
                     self.request_shard(now, from, id, version, out);
                     return;
                 }
+
+                // A whole shard counts even at the same version, as it repairs a diverged replica.
                 if to < version || (to == version && !is_whole) {
                     return;
                 }
             }
-            None if start > 0 => {
+            // The incarnation is new to this node, so its replica has to begin at the first change.
+            _ if start > 0 => {
                 self.request_shard(now, from, id, 0, out);
                 return;
             }
-            None => {
+            _ => {
                 self.drop_records(origin, out);
                 let new_replica = NodeCopy::new(origin, incarnation);
                 self.records_hash ^= new_replica.mark();
                 self.holdings.insert(origin, new_replica);
             }
         }
+
         self.requested.remove(&(origin, kind));
         let changed_keys = self.change(origin, |node_copy| {
             let shard = node_copy.shard_mut(kind);
             if is_whole { shard.replace(to, changes) } else { shard.extend(to, changes) }
         });
+
         for key in changed_keys.unwrap_or_default() {
             out.internal_event(InternalEvent::RecordChanged(origin, key));
         }
@@ -151,13 +125,51 @@ impl GossipState {
             self.sessions.schedule(from);
             return;
         }
+
         // A burst of pushes after a lost message causes a single request.
-        let is_recent = |at: &Instant| now.at.since(*at) < REPAIR_INTERVAL / 4;
         let ShardId { origin, incarnation, kind } = id;
-        if self.requested.get(&(origin, kind)).is_some_and(is_recent) {
+        if let Some(&requested_at) = self.requested.get(&(origin, kind))
+            && now.at.since(requested_at) < REPAIR_INTERVAL / 4
+        {
             return;
         }
+
         self.requested.insert((origin, kind), now.at);
         send(from, SyncMessage::WantShard { origin, incarnation, kind, from: version }, out);
+    }
+}
+
+/// Whether the versions of a delta are in order, and all its keys belong to its shard.
+fn is_well_formed(delta: &ShardDelta) -> bool {
+    // The kind of a key from a later protocol version is unknown, so such a key is accepted.
+    let are_keys_valid = delta
+        .changes
+        .iter()
+        .all(|(_, key, _)| key.as_later().is_some() || key.kind() == delta.kind);
+    are_keys_valid && delta.to >= delta.from
+}
+
+/// Advances this node's clock and epochs past the values in a record of `origin`.
+fn observe_record(now: Now, origin: NodeId, record: &NodeRecord, out: &mut Outbox) {
+    match record {
+        NodeRecord::Claim(claim) => {
+            let (wall, counter) = claim.since;
+            out.follow(now, Stamp { wall, counter, node: origin });
+            out.observe_epoch(now, claim.epoch, origin);
+        }
+        NodeRecord::Agent(status) => {
+            out.observe_epoch(now, status.epoch.max(status.crash_epoch), origin);
+        }
+        NodeRecord::Snapshot(snapshot) => out.observe_epoch(now, snapshot.epoch, origin),
+        NodeRecord::Spare(epoch) => out.observe_epoch(now, *epoch, origin),
+        NodeRecord::Summary(_)
+        | NodeRecord::Views(_)
+        | NodeRecord::Migration(_)
+        | NodeRecord::Data(_)
+        | NodeRecord::Later(_)
+        | NodeRecord::StartFailure(_)
+        | NodeRecord::Unmet(_)
+        | NodeRecord::Images(_)
+        | NodeRecord::Forwarding(_) => {}
     }
 }

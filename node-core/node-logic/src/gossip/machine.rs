@@ -1,4 +1,9 @@
 //! State of replication on a node: local writes, and timers for gossip and anti-entropy.
+//!
+//! The other services read all replicated data from `GossipState`. It holds the *records* that each
+//! node publishes about itself during one run, its *incarnation*, and the *shared values*, which
+//! any member may write and of which the write with the latest hybrid-clock *stamp* wins. See
+//! `shared` for hidden and void writes.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -42,6 +47,7 @@ pub struct GossipState {
     /// Time of the last request for each shard with a gap.
     pub(super) requested: BTreeMap<(NodeId, RecordKind), Instant>,
     push_timer: PushTimer,
+    /// Time at which the next periodic sync session is scheduled.
     repair_at: Instant,
     /// Time of the next search for expired hidden writes.
     expire_at: Instant,
@@ -134,22 +140,26 @@ impl GossipState {
         value: Option<NodeRecord>,
         out: &mut Outbox,
     ) {
-        let me = self.me;
-        let kind = key.kind();
-        if self.change(me, |own_replica| own_replica.shard_mut(kind).write(key.clone(), value))
-            == Some(true)
-        {
+        let has_changed = self.change(self.me, |own_replica| {
+            own_replica.shard_mut(key.kind()).write(key.clone(), value)
+        });
+
+        if has_changed == Some(true) {
             self.push_timer.on_change(now.at);
-            out.internal_event(InternalEvent::RecordChanged(me, key));
+            out.internal_event(InternalEvent::RecordChanged(self.me, key));
         }
     }
 
-    /// Writes a shared value, which replaces the current one even if the clock has not followed
-    /// its stamp.
+    /// Writes a shared value. It replaces the current value, even if the stamp of that value is
+    /// ahead of this node's clock.
     pub fn share(&mut self, now: Now, key: SharedKey, value: SharedValue, out: &mut Outbox) {
-        let stamp = out.stamp(now);
-        let later_stamp = self.shared.stamp(&key).filter(|current| *current >= stamp);
-        let stamp = later_stamp.map_or(stamp, |current| current.successor(self.me));
+        let mut stamp = out.stamp(now);
+        if let Some(current) = self.shared.stamp(&key)
+            && current >= stamp
+        {
+            stamp = current.successor(self.me);
+        }
+
         self.adopt(now, key, stamp, value, out);
     }
 
@@ -177,13 +187,14 @@ impl GossipState {
         value: SharedValue,
         out: &mut Outbox,
     ) -> bool {
-        let is_newer = self.shared.merge(key.clone(), stamp, value);
-        if is_newer {
-            self.unpushed.insert(key.clone());
-            self.push_timer.on_change(now.at);
-            out.internal_event(InternalEvent::SharedChanged(key));
+        if !self.shared.merge(key.clone(), stamp, value) {
+            return false;
         }
-        is_newer
+
+        self.unpushed.insert(key.clone());
+        self.push_timer.on_change(now.at);
+        out.internal_event(InternalEvent::SharedChanged(key));
+        true
     }
 
     /// Makes the latest valid write current, for each key that `select` picks, and returns the
@@ -199,13 +210,19 @@ impl GossipState {
     ) -> Vec<(SharedKey, SharedValue)> {
         let mut void_values = Vec::new();
         for (key, void_value) in self.shared.review(select, is_valid) {
-            void_values.extend(void_value.map(|value| (key.clone(), value)));
+            if let Some(value) = void_value {
+                void_values.push((key.clone(), value));
+            }
             out.internal_event(InternalEvent::SharedChanged(key));
         }
+
+        // A hidden write that is later than the current write is void.
         self.forget_hidden(|key, stamp, current| key.is_limit() && Some(stamp) > current, out);
         void_values
     }
 
+    /// Deletes, also from the disk, the hidden writes that `select` picks by key, stamp, and stamp
+    /// of the current write.
     fn forget_hidden(
         &mut self,
         select: impl Fn(&SharedKey, Stamp, Option<Stamp>) -> bool,
@@ -225,6 +242,8 @@ impl GossipState {
         let replica = self.holdings.get_mut(&origin)?;
         let old_mark = replica.mark();
         let result = change(replica);
+
+        // XOR takes the old hash of the replica out, and puts the new hash in.
         self.records_hash ^= old_mark ^ replica.mark();
         Some(result)
     }
@@ -240,31 +259,43 @@ impl GossipState {
         if self.push_timer.take_due(now.at) {
             self.push(out);
         }
+
         if self.repair_at <= now.at {
             self.repair_at = now.at + REPAIR_INTERVAL;
             self.requested.retain(|_, at| now.at.since(*at) < REPAIR_INTERVAL);
             self.sessions.run_round(peers, out);
         }
+
         if self.expire_at <= now.at {
             self.expire_at = now.at + Self::EXPIRY_INTERVAL;
-            let is_expired = |_: &SharedKey, stamp: Stamp, current: Option<Stamp>| {
-                current.is_some_and(|current| {
-                    current > stamp && now.wall.since(current.wall) > Self::REPLACED_LIFETIME
-                })
-            };
-            self.forget_hidden(is_expired, out);
+            self.expire_replaced_writes(now, out);
         }
+
         self.start_next_session(now, events, out);
+    }
+
+    /// Deletes the hidden writes that were replaced longer than `REPLACED_LIFETIME` ago.
+    fn expire_replaced_writes(&mut self, now: Now, out: &mut Outbox) {
+        self.forget_hidden(
+            |_, stamp, current| {
+                let Some(current) = current else { return false };
+                current > stamp && now.wall.since(current.wall) > Self::REPLACED_LIFETIME
+            },
+            out,
+        );
     }
 
     /// Returns the time at which [`Self::on_timeout`] is due.
     #[must_use]
     pub fn next_timeout(&self) -> Instant {
-        self.push_timer
-            .due()
-            .into_iter()
-            .chain(self.sessions.next_timeout())
-            .fold(self.repair_at + TIMER_SLACK, Instant::min)
+        let mut next = self.repair_at + TIMER_SLACK;
+        if let Some(push_at) = self.push_timer.due() {
+            next = next.min(push_at);
+        }
+        if let Some(session_at) = self.sessions.next_timeout() {
+            next = next.min(session_at);
+        }
+        next
     }
 
     /// Removes the records of a node that is no longer a member.
@@ -279,19 +310,21 @@ impl GossipState {
     /// Drops the records of earlier incarnations of `node`, even before any record of `incarnation`
     /// arrives, and rejects them from peers that still hold them.
     pub fn fence_incarnation(&mut self, node: NodeId, incarnation: Incarnation, out: &mut Outbox) {
-        if self.incarnation(node).is_some_and(|stored_incarnation| stored_incarnation < incarnation)
-            && node != self.me
-        {
-            self.drop_records(node, out);
-            // An empty replica has the hash 0, so it does not affect comparisons, but it blocks the
-            // records of earlier incarnations.
-            self.holdings.insert(node, NodeCopy::new(node, incarnation));
+        let is_outdated = self.incarnation(node).is_some_and(|stored| stored < incarnation);
+        if !is_outdated || node == self.me {
+            return;
         }
+
+        // An empty replica has the hash 0, so it does not affect comparisons, but it blocks the
+        // records of earlier incarnations.
+        self.drop_records(node, out);
+        self.holdings.insert(node, NodeCopy::new(node, incarnation));
     }
 
     /// Drops the records of `node`.
     pub(super) fn drop_records(&mut self, node: NodeId, out: &mut Outbox) {
         self.requested.retain(|(origin, _), _| *origin != node);
+
         if let Some(replica) = self.holdings.remove(&node) {
             self.records_hash ^= replica.mark();
             for (key, _) in replica.iter() {
@@ -306,9 +339,11 @@ impl GossipState {
         for node in nodes {
             self.forget(node, out);
         }
+
         self.shared = SharedValues::default();
         self.unpushed.clear();
         out.record(StoreRecord::ClearShared);
+
         // New peers get the shards from the start by anti-entropy.
         self.pushed.clear();
     }

@@ -1,4 +1,7 @@
 //! Node records of one incarnation, in one shard for each [`RecordKind`].
+//!
+//! An *incarnation* is one run of a node. Every member holds such a replica for every node, and
+//! replaces it as a whole when that node restarts.
 
 use covey_types::ids::{Incarnation, NodeId};
 
@@ -14,6 +17,7 @@ use crate::{
 /// Replica of the records of a node in one incarnation.
 #[derive(Clone, Debug)]
 pub(super) struct NodeCopy {
+    /// Node that writes the records.
     origin: NodeId,
     incarnation: Incarnation,
     node: Shard,
@@ -66,12 +70,11 @@ impl NodeCopy {
     /// Returns the digest; `None` without any records, as there is nothing to send.
     pub(super) fn digest(&self) -> Option<NodeDigest> {
         let shards = RecordKind::ALL.map(|kind| self.shard(kind).digest());
-        let is_published = shards.iter().any(|shard| shard.version > 0);
-        is_published.then_some(NodeDigest {
-            origin: self.origin,
-            incarnation: self.incarnation,
-            shards,
-        })
+        if shards.iter().all(|shard| shard.version == 0) {
+            return None;
+        }
+
+        Some(NodeDigest { origin: self.origin, incarnation: self.incarnation, shards })
     }
 
     /// Returns a hash over the versions and contents of all shards; 0 without any records.

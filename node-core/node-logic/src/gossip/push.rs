@@ -1,4 +1,8 @@
 //! Gossip of local changes.
+//!
+//! When the push timer fires, everything that this node has written since the last push is
+//! published to all members, in messages of a limited size. Nothing is acknowledged or sent twice,
+//! because anti-entropy repairs any loss.
 
 use covey_types::{limits::PUSH_SIZE, wire};
 
@@ -12,20 +16,31 @@ use crate::{
 impl GossipState {
     /// Publishes the local changes since the last push.
     pub(super) fn push(&mut self, out: &mut Outbox) {
-        if let Some(own_replica) = self.holdings.get(&self.me) {
-            for kind in RecordKind::ALL {
-                let shard = own_replica.shard(kind);
-                let pushed_version = self.pushed.entry(kind).or_default();
-                for delta in shard.changes_after(*pushed_version, PUSH_SIZE) {
-                    publish(GossipDelta::Shard(delta), out);
-                }
-                *pushed_version = shard.digest().version;
+        self.push_records(out);
+        self.push_shared_values(out);
+    }
+
+    fn push_records(&mut self, out: &mut Outbox) {
+        let Some(own_replica) = self.holdings.get(&self.me) else { return };
+
+        for kind in RecordKind::ALL {
+            let shard = own_replica.shard(kind);
+            let pushed_version = self.pushed.entry(kind).or_default();
+
+            for delta in shard.changes_after(*pushed_version, PUSH_SIZE) {
+                publish(GossipDelta::Shard(delta), out);
             }
+            *pushed_version = shard.version();
         }
+    }
+
+    fn push_shared_values(&mut self, out: &mut Outbox) {
         let mut hints = Vec::new();
         let mut writes = Vec::new();
+
         for key in std::mem::take(&mut self.unpushed) {
             let Some(write) = self.shared.write_of(&key) else { continue };
+
             // A large value is only announced by its key and stamp, and the peers fetch it.
             if wire::encode(&write.value).len() > PUSH_SIZE {
                 hints.push((key, write.stamp));
@@ -33,6 +48,7 @@ impl GossipState {
                 writes.push(write);
             }
         }
+
         for batch in split_writes(writes.into_iter(), PUSH_SIZE) {
             publish(GossipDelta::Shared(batch), out);
         }
@@ -63,15 +79,18 @@ fn split_into_batches<T: serde::Serialize>(
     let mut batches = Vec::new();
     let mut batch = Vec::new();
     let mut batch_bytes = 0;
+
     for item in items {
         let length = wire::encode(&item).len() + reserve;
         if batch_bytes + length > size && !batch.is_empty() {
             batches.push(std::mem::take(&mut batch));
             batch_bytes = 0;
         }
+
         batch_bytes += length;
         batch.push(item);
     }
+
     if !batch.is_empty() {
         batches.push(batch);
     }

@@ -1,4 +1,4 @@
-//! Batching of gossip.
+//! Timer that batches local changes, so that a burst of writes causes few gossip messages.
 
 use covey_types::{
     limits::{PUSH_DELAY, PUSH_INTERVAL},
@@ -9,7 +9,9 @@ use covey_types::{
 /// least [`PUSH_INTERVAL`] between pushes.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct PushTimer {
+    /// Time of the next push; `None` while nothing has changed.
     due: Option<Instant>,
+    /// End of the pause after the last push.
     earliest: Instant,
 }
 
@@ -26,11 +28,13 @@ impl PushTimer {
 
     /// Returns `true` if a push is due, and starts the next interval.
     pub(super) fn take_due(&mut self, now: Instant) -> bool {
-        let is_due = self.due.take_if(|at| *at <= now).is_some();
-        if is_due {
-            self.earliest = now + PUSH_INTERVAL;
+        if self.due.is_none_or(|due| now < due) {
+            return false;
         }
-        is_due
+
+        self.due = None;
+        self.earliest = now + PUSH_INTERVAL;
+        true
     }
 }
 

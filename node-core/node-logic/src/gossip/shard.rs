@@ -1,4 +1,9 @@
 //! Versioned replica of the records of one node.
+//!
+//! A shard is a map with a single writer, which numbers its changes. The number of the last change
+//! is the shard's *version*, so a replica catches up by asking for the changes after its own
+//! version. Removals are remembered as *tombstones*, up to a limit. R1 and R2 are invariants of the
+//! parent module.
 
 use std::{collections::BTreeMap, ops::Bound};
 
@@ -28,9 +33,10 @@ pub struct ShardId {
 pub struct Shard {
     id: ShardId,
     version: u64,
+    /// XOR of the hashes of all entries, which allows an update per change.
     hash: u64,
-    /// Current records, each with the version of its last change.
-    entries: BTreeMap<NodeRecordKey, (u64, NodeRecord)>,
+    /// Current records.
+    entries: BTreeMap<NodeRecordKey, ShardEntry>,
     /// Key of each change by version. Only the last change of a key is kept, including remembered
     /// removals.
     changes: BTreeMap<u64, NodeRecordKey>,
@@ -39,6 +45,14 @@ pub struct Shard {
     /// Version up to which removals are forgotten; receivers with an older replica get the whole
     /// shard.
     floor: u64,
+}
+
+/// Current record of a key.
+#[derive(Clone, Debug)]
+struct ShardEntry {
+    /// Version of the change that wrote the record.
+    version: u64,
+    value: NodeRecord,
 }
 
 impl Shard {
@@ -68,12 +82,12 @@ impl Shard {
     /// Returns the value of `key`.
     #[must_use]
     pub fn get(&self, key: &NodeRecordKey) -> Option<&NodeRecord> {
-        self.entries.get(key).map(|(_, value)| value.known())
+        self.entries.get(key).map(|entry| entry.value.known())
     }
 
     /// Iterates over all records, sorted by key.
     pub fn iter(&self) -> impl Iterator<Item = (&NodeRecordKey, &NodeRecord)> {
-        self.entries.iter().map(|(key, (_, value))| (key, value.known()))
+        self.entries.iter().map(|(key, entry)| (key, entry.value.known()))
     }
 
     /// Returns the digest.
@@ -87,6 +101,7 @@ impl Shard {
         if self.get(&key) == value.as_ref() {
             return false;
         }
+
         self.version += 1;
         self.put(self.version, key, value);
         self.purge_tombstones();
@@ -106,49 +121,55 @@ impl Shard {
         if from > 0 && from < self.floor {
             return vec![self.full_copy()];
         }
+
         let mut batches = Vec::new();
         let mut changes = Vec::new();
         let mut batch_bytes = 0;
-        let mut start = from;
-        let mut last = from;
-        let batch = |from, to, changes| self.delta(from, to, false, changes);
+        let mut batch_from = from;
+        let mut batch_to = from;
+
         for (version, key) in self.changes.range((Bound::Excluded(from), Bound::Unbounded)) {
             let change = (*version, key.clone(), self.raw_value(key).cloned());
             let length = wire::encode(&change).len();
+
             if batch_bytes + length > size && !changes.is_empty() {
-                batches.push(batch(start, last, std::mem::take(&mut changes)));
-                (start, batch_bytes) = (last, 0);
+                batches.push(self.delta(batch_from, batch_to, std::mem::take(&mut changes)));
+                batch_from = batch_to;
+                batch_bytes = 0;
             }
+
             batch_bytes += length;
-            last = *version;
+            batch_to = *version;
             changes.push(change);
         }
-        batches.push(batch(start, self.version, changes));
+
+        batches.push(self.delta(batch_from, self.version, changes));
         batches
     }
 
     /// Returns the whole shard, to replace a diverged replica.
     #[must_use]
     pub fn full_copy(&self) -> ShardDelta {
-        let changes = self
-            .changes
-            .iter()
-            .filter_map(|(version, key)| {
-                Some((*version, key.clone(), Some(self.raw_value(key)?.clone())))
-            })
-            .collect();
-        self.delta(0, self.version, true, changes)
+        let mut changes = Vec::new();
+        for (version, key) in &self.changes {
+            // Removals are left out, because the receiver drops every key that is not listed.
+            if let Some(value) = self.raw_value(key) {
+                changes.push((*version, key.clone(), Some(value.clone())));
+            }
+        }
+
+        ShardDelta { whole: true, ..self.delta(0, self.version, changes) }
     }
 
+    /// Wraps the changes that lead from version `from` to version `to`.
     fn delta(
         &self,
         from: u64,
         to: u64,
-        whole: bool,
         changes: Vec<(u64, NodeRecordKey, Option<NodeRecord>)>,
     ) -> ShardDelta {
         let ShardId { origin, incarnation, kind } = self.id;
-        ShardDelta { origin, incarnation, kind, from, to, whole, changes }
+        ShardDelta { origin, incarnation, kind, from, to, whole: false, changes }
     }
 
     /// Applies changes that continue this replica, and returns the changed keys.
@@ -163,15 +184,17 @@ impl Shard {
     ) -> Vec<NodeRecordKey> {
         let mut changed_keys = Vec::new();
         for (version, key, value) in changes {
-            let key_version = self.entries.get(&key).map(|(version, _)| *version);
-            let key_version = key_version.or_else(|| self.removed.get(&key).copied()).unwrap_or(0);
-            if version > key_version && version <= to {
-                if self.get(&key) != value.as_ref().map(NodeRecord::known) {
-                    changed_keys.push(key.clone());
-                }
-                self.put(version, key, value);
+            // A delta may overlap with changes that this replica already has.
+            if version <= self.version_of(&key) || version > to {
+                continue;
             }
+
+            if self.get(&key) != value.as_ref().map(NodeRecord::known) {
+                changed_keys.push(key.clone());
+            }
+            self.put(version, key, value);
         }
+
         assert!(to >= self.version, "R2: a shard's version went back");
         self.version = to;
         self.purge_tombstones();
@@ -187,36 +210,50 @@ impl Shard {
     ) -> Vec<NodeRecordKey> {
         let mut new_shard = Self::new(self.id);
         new_shard.extend(to, changes);
+        // A whole shard has no tombstones, so this replica cannot pass on earlier removals.
         new_shard.floor = to;
         let old = std::mem::replace(self, new_shard);
+
         let removed_keys = old.entries.keys().filter(|key| self.get(key).is_none());
-        let changed_entries = self.iter().filter(|(key, value)| old.get(key) != Some(*value));
-        removed_keys.chain(changed_entries.map(|(key, _)| key)).cloned().collect()
+        let changed_keys =
+            self.iter().filter(|(key, value)| old.get(key) != Some(*value)).map(|(key, _)| key);
+        removed_keys.chain(changed_keys).cloned().collect()
     }
 
     /// Returns the value of `key`, including fields of later protocol versions.
     fn raw_value(&self, key: &NodeRecordKey) -> Option<&NodeRecord> {
-        self.entries.get(key).map(|(_, value)| value)
+        self.entries.get(key).map(|entry| &entry.value)
     }
 
+    /// Returns the version of the last write or removal of `key`; 0 if none is remembered.
+    fn version_of(&self, key: &NodeRecordKey) -> u64 {
+        match self.entries.get(key) {
+            Some(entry) => entry.version,
+            None => self.removed.get(key).copied().unwrap_or(0),
+        }
+    }
+
+    /// Stores a change in place of the previous change of its key; `None` removes the key.
     fn put(&mut self, version: u64, key: NodeRecordKey, value: Option<NodeRecord>) {
         if let Some(old_version) = self.removed.remove(&key) {
             self.changes.remove(&old_version);
         }
+
         let old_entry = match value {
             Some(value) => {
                 self.hash ^= entry_hash(version, &key, &value);
-                self.entries.insert(key.clone(), (version, value))
+                self.entries.insert(key.clone(), ShardEntry { version, value })
             }
             None => {
                 self.removed.insert(key.clone(), version);
                 self.entries.remove(&key)
             }
         };
-        if let Some((old_version, old_entry)) = old_entry {
-            self.changes.remove(&old_version);
-            self.hash ^= entry_hash(old_version, &key, &old_entry);
+        if let Some(old) = old_entry {
+            self.changes.remove(&old.version);
+            self.hash ^= entry_hash(old.version, &key, &old.value);
         }
+
         self.changes.insert(version, key);
         debug_assert!(
             self.changes.len() <= self.entries.len() + self.removed.len(),
@@ -229,12 +266,14 @@ impl Shard {
         if self.removed.len() <= Self::MAX_REMOVALS {
             return;
         }
+
         let mut versions: Vec<u64> = self.removed.values().copied().collect();
         versions.sort_unstable();
         let Some(floor) = versions.get(versions.len() / 2).copied() else { return };
+
         self.removed.retain(|_, version| *version > floor);
-        let Self { changes, entries, removed, .. } = self;
-        changes.retain(|_, key| entries.contains_key(key) || removed.contains_key(key));
+        self.changes
+            .retain(|_, key| self.entries.contains_key(key) || self.removed.contains_key(key));
         self.floor = self.floor.max(floor);
     }
 }

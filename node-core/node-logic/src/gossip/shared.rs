@@ -1,8 +1,9 @@
 //! Shared values: a last-writer-wins map with hybrid-clock stamps.
 //!
-//! A limit on a writer can make its writes void after they were merged. The map therefore also
-//! holds *hidden* writes, one for each key and writer: those that a different writer replaced, and
-//! the void ones. Hidden writes are neither read nor sent.
+//! A *limit* on a writer, such as the revocation of a member, can make its writes *void* after they
+//! were merged. The value that such a write replaced then has to come back. The map therefore also
+//! holds *hidden* writes, one for each key and writer: writes that a different writer replaced, and
+//! void writes. Hidden writes are neither read nor sent.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -25,16 +26,21 @@ use crate::{
 /// only the differing buckets.
 #[derive(Clone, Debug, Default)]
 pub struct SharedValues {
+    /// Current write of each key.
     entries: BTreeMap<SharedKey, SharedEntry>,
+    /// Replaced and void writes of each key, at most one per writer.
     hidden: BTreeMap<SharedKey, Vec<SharedEntry>>,
+    /// XOR of the hashes of the current writes in each bucket that is not empty.
     buckets: BTreeMap<u8, u64>,
 }
 
+/// One write of a key.
 #[derive(Clone, Debug)]
 struct SharedEntry {
     stamp: Stamp,
     value: SharedValue,
     signature: Option<Arc<WriteSignature>>,
+    /// First byte of the hash of the key.
     bucket: u8,
 }
 
@@ -51,6 +57,7 @@ impl SharedValues {
     /// review finds it void.
     pub(super) fn restore(mut writes: Vec<SharedWrite>) -> Self {
         writes.sort_by_key(|write| write.stamp);
+
         let mut values = Self::default();
         for write in writes {
             values.merge_write(write);
@@ -61,8 +68,8 @@ impl SharedValues {
     /// Returns the value of `key`; `None` if deleted.
     #[must_use]
     pub fn get(&self, key: &SharedKey) -> Option<&SharedValue> {
-        let value = self.entries.get(key).map(|entry| entry.value.known());
-        value.filter(|value| **value != SharedValue::Deleted)
+        let value = self.entries.get(key)?.value.known();
+        if *value == SharedValue::Deleted { None } else { Some(value) }
     }
 
     /// Returns the stamp of `key`, deleted or not. Its node is the verified writer.
@@ -121,12 +128,13 @@ impl SharedValues {
 
     /// Applies a write; returns `false` for a write that is not newer.
     pub(super) fn merge_write(&mut self, write: SharedWrite) -> bool {
-        let is_newer = self.is_newer(&write.key, write.stamp);
-        if is_newer {
-            let (key, entry) = SharedEntry::from_write(write);
-            self.set_current(&key, Some(entry));
+        if !self.is_newer(&write.key, write.stamp) {
+            return false;
         }
-        is_newer
+
+        let (key, entry) = SharedEntry::from_write(write);
+        self.set_current(&key, Some(entry));
+        true
     }
 
     /// Makes the latest valid write current, for each key that `select` picks. Returns the changed
@@ -136,31 +144,48 @@ impl SharedValues {
         select: fn(&SharedKey) -> bool,
         mut is_valid: impl FnMut(&SharedKey, Stamp, &SharedValue) -> bool,
     ) -> Vec<(SharedKey, Option<SharedValue>)> {
-        let keys = self.entries.keys().chain(self.hidden.keys());
-        let keys: BTreeSet<SharedKey> = keys.filter(|key| select(key)).cloned().collect();
+        let keys: BTreeSet<SharedKey> = self
+            .entries
+            .keys()
+            .chain(self.hidden.keys())
+            .filter(|key| select(key))
+            .cloned()
+            .collect();
+
         let mut changes = Vec::new();
         for key in keys {
             let current = self.entries.get(&key);
-            let writes = current.into_iter().chain(self.hidden.get(&key).into_iter().flatten());
-            let valid_writes = writes.filter(|entry| is_valid(&key, entry.stamp, &entry.value));
-            let latest = valid_writes.max_by_key(|entry| entry.stamp);
-            let latest_stamp = latest.map(|entry| entry.stamp);
-            if latest_stamp != current.map(|entry| entry.stamp) {
-                let void_entry = current.filter(|entry| Some(entry.stamp) > latest_stamp);
-                let void_value = void_entry.map(|entry| entry.value.clone());
-                let latest = latest.cloned();
-                self.set_current(&key, latest);
-                changes.push((key, void_value));
+            let hidden = self.hidden.get(&key).map(Vec::as_slice).unwrap_or_default();
+            let latest_valid = current
+                .into_iter()
+                .chain(hidden)
+                .filter(|entry| is_valid(&key, entry.stamp, &entry.value))
+                .max_by_key(|entry| entry.stamp);
+
+            let latest_stamp = latest_valid.map(|entry| entry.stamp);
+            if latest_stamp == current.map(|entry| entry.stamp) {
+                continue;
             }
+
+            // Either the current write has become void, or a later write has become valid again.
+            let void_value = match current {
+                Some(entry) if Some(entry.stamp) > latest_stamp => Some(entry.value.clone()),
+                _ => None,
+            };
+            let new_current = latest_valid.cloned();
+            self.set_current(&key, new_current);
+            changes.push((key, void_value));
         }
+
         changes
     }
 
     /// Returns `true` if a hidden write is void, and would be current otherwise.
     #[must_use]
     pub fn has_void_writes(&self) -> bool {
-        let mut hidden = self.hidden.iter();
-        hidden.any(|(key, writes)| writes.iter().any(|entry| self.is_newer(key, entry.stamp)))
+        self.hidden
+            .iter()
+            .any(|(key, writes)| writes.iter().any(|entry| self.is_newer(key, entry.stamp)))
     }
 
     /// Forgets the hidden writes that `select` picks by key, stamp, and stamp of the current write.
@@ -170,17 +195,20 @@ impl SharedValues {
         select: impl Fn(&SharedKey, Stamp, Option<Stamp>) -> bool,
     ) -> Vec<(SharedKey, NodeId)> {
         let mut forgotten = Vec::new();
-        let Self { entries, hidden, .. } = self;
-        hidden.retain(|key, writes| {
-            let current = entries.get(key).map(|entry| entry.stamp);
-            let selected = writes.extract_if(.., |entry| select(key, entry.stamp, current));
-            forgotten.extend(selected.map(|entry| (key.clone(), entry.stamp.node)));
+
+        self.hidden.retain(|key, writes| {
+            let current = self.entries.get(key).map(|entry| entry.stamp);
+            for entry in writes.extract_if(.., |entry| select(key, entry.stamp, current)) {
+                forgotten.push((key.clone(), entry.stamp.node));
+            }
             !writes.is_empty()
         });
+
         forgotten
     }
 
-    /// Replaces the current write of `key`, and hides the former one unless both have one writer.
+    /// Replaces the current write of `key`. The former write is hidden, unless it has the same
+    /// writer as the new one.
     fn set_current(&mut self, key: &SharedKey, entry: Option<SharedEntry>) {
         let writer = entry.as_ref().map(|entry| entry.stamp.node);
         let former = match entry {
@@ -190,12 +218,14 @@ impl SharedValues {
             }
             None => self.entries.remove(key),
         };
+
         let mut hidden = self.hidden.remove(key).unwrap_or_default();
         if let Some(former) = former {
             self.toggle_mark(key, &former);
             hidden.push(former);
         }
         hidden.retain(|entry| Some(entry.stamp.node) != writer);
+
         if !hidden.is_empty() {
             hidden.shrink_to_fit();
             self.hidden.insert(key.clone(), hidden);
@@ -220,11 +250,13 @@ impl SharedValues {
     /// Returns the buckets whose hash differs from `peer_digest`.
     #[must_use]
     pub fn differing_buckets(&self, peer_digest: &[(u8, u64)]) -> Vec<u8> {
-        let peer_digest: BTreeMap<u8, u64> = peer_digest.iter().copied().collect();
+        let peer_hashes: BTreeMap<u8, u64> = peer_digest.iter().copied().collect();
+
         (0..=u8::MAX)
             .filter(|bucket| {
-                self.buckets.get(bucket).copied().unwrap_or(0)
-                    != peer_digest.get(bucket).copied().unwrap_or(0)
+                let own_hash = self.buckets.get(bucket).copied().unwrap_or(0);
+                let peer_hash = peer_hashes.get(bucket).copied().unwrap_or(0);
+                own_hash != peer_hash
             })
             .collect()
     }
@@ -234,15 +266,18 @@ impl SharedValues {
     pub fn buckets(&self, bucket_ids: &[u8]) -> Vec<(u8, Vec<(SharedKey, Stamp)>)> {
         let mut keys_by_bucket: BTreeMap<u8, Vec<(SharedKey, Stamp)>> =
             bucket_ids.iter().map(|bucket| (*bucket, Vec::new())).collect();
+
         for (key, entry) in &self.entries {
             if let Some(keys) = keys_by_bucket.get_mut(&entry.bucket) {
                 keys.push((key.clone(), entry.stamp));
             }
         }
+
         keys_by_bucket.into_iter().collect()
     }
 }
 
+/// Returns the hash of a write. The value is left out, because the stamp identifies the write.
 fn mark(key: &SharedKey, stamp: Stamp) -> u64 {
     hash(&wire::encode(&(key, stamp)))
 }

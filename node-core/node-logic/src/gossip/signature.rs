@@ -20,7 +20,7 @@ pub(super) const MAX_SIGNATURE_SIZE: usize = 64 + 32 * MAX_PATH_LEN + 8;
 /// Verifies the signatures of writes, each batch only once.
 #[derive(Debug, Default)]
 pub struct WriteVerifier {
-    /// Hashes over signed bytes, signer and signature.
+    /// Batches that were verified, each as a hash over signed bytes, signer and signature.
     verified: BTreeSet<[u8; 32]>,
 }
 
@@ -31,29 +31,33 @@ impl WriteVerifier {
 
     /// Returns `true` if the node in the stamp signed the write for `cluster`.
     pub fn is_authentic(&mut self, cluster: ClusterId, write: &SharedWrite) -> bool {
-        let signature = write.signature.as_deref();
-        let Some(signature) = signature.filter(|signature| signature.path.len() <= MAX_PATH_LEN)
-        else {
+        let Some(signature) = &write.signature else { return false };
+        if signature.path.len() > MAX_PATH_LEN {
             return false;
-        };
+        }
+
         let root = signature.path.iter().fold(leaf(write), |hash, sibling| parent(&hash, sibling));
         let bytes = signed_bytes(cluster, &root);
         let signer = write.stamp.node.0;
         let of_root = signature.of_root.0;
+
+        // All writes of a batch lead to the same root, so one verification covers them all.
         let batch =
             blake3::Hasher::new().update(&bytes).update(&signer).update(&of_root).finalize();
         if self.verified.contains(batch.as_bytes()) {
             return true;
         }
-        let is_authentic = VerifyingKey::from_bytes(&signer)
-            .is_ok_and(|key| key.verify_strict(&bytes, &Signature::from_bytes(&of_root)).is_ok());
-        if is_authentic {
-            if self.verified.len() >= Self::CAPACITY {
-                self.verified.clear();
-            }
-            self.verified.insert(*batch.as_bytes());
+
+        let Ok(key) = VerifyingKey::from_bytes(&signer) else { return false };
+        if key.verify_strict(&bytes, &Signature::from_bytes(&of_root)).is_err() {
+            return false;
         }
-        is_authentic
+
+        if self.verified.len() >= Self::CAPACITY {
+            self.verified.clear();
+        }
+        self.verified.insert(*batch.as_bytes());
+        true
     }
 }
 
@@ -61,25 +65,40 @@ impl WriteVerifier {
 pub fn sign(key: &SigningKey, cluster: ClusterId, writes: &mut [SharedWrite]) {
     let mut unsigned: Vec<&mut SharedWrite> =
         writes.iter_mut().filter(|write| write.signature.is_none()).collect();
+
     for batch in unsigned.chunks_mut(1 << MAX_PATH_LEN) {
         let mut level: Vec<[u8; 32]> = batch.iter().map(|write| leaf(write)).collect();
         let mut paths: Vec<Vec<[u8; 32]>> = vec![Vec::new(); batch.len()];
         let mut height = 0;
+
+        // The tree is built from the leaves up. On each level, the path of a write gains the
+        // sibling of that write's ancestor.
         while level.len() > 1 {
             for (index, path) in paths.iter_mut().enumerate() {
-                path.extend(level.get((index >> height) ^ 1).copied());
+                let ancestor = index >> height;
+                if let Some(sibling) = level.get(ancestor ^ 1) {
+                    path.push(*sibling);
+                }
             }
-            // A hash without a sibling moves up unchanged.
-            let join = |pair: &[[u8; 32]]| pair.iter().copied().reduce(|a, b| parent(&a, &b));
-            level = level.chunks(2).filter_map(join).collect();
+            level = next_level(&level);
             height += 1;
         }
+
         let Some(root) = level.first() else { continue };
         let of_root = NodeSignature(key.sign(&signed_bytes(cluster, root)).to_bytes());
         for (write, path) in batch.iter_mut().zip(paths) {
             write.signature = Some(Arc::new(WriteSignature { of_root, path }));
         }
     }
+}
+
+/// Joins the hashes of a level in pairs. A hash without a sibling moves up unchanged.
+fn next_level(level: &[[u8; 32]]) -> Vec<[u8; 32]> {
+    let (pairs, unpaired) = level.as_chunks::<2>();
+    let mut parents: Vec<[u8; 32]> =
+        pairs.iter().map(|[left, right]| parent(left, right)).collect();
+    parents.extend_from_slice(unpaired);
+    parents
 }
 
 fn leaf(write: &SharedWrite) -> [u8; 32] {
@@ -92,6 +111,7 @@ fn parent(first: &[u8; 32], second: &[u8; 32]) -> [u8; 32] {
     *blake3::Hasher::new().update(&[1]).update(low).update(high).finalize().as_bytes()
 }
 
+/// Returns the bytes to sign, which bind a root to this purpose and to one cluster.
 fn signed_bytes(cluster: ClusterId, root: &[u8; 32]) -> Vec<u8> {
     [b"covey shared values 1".as_slice(), cluster.0.as_slice(), root.as_slice()].concat()
 }

@@ -1,7 +1,9 @@
 //! Schedule of sync sessions between nodes.
 //!
-//! A node has one session at a time: a node that joins a cluster of a thousand gets the data once,
-//! not from every peer that connects.
+//! In a sync session two nodes compare their data and exchange what is missing; `anti_entropy`
+//! sends the messages, and asks this module when and with whom. A node has one session at a time,
+//! so that a node that joins a cluster of a thousand gets the data once, not from every peer that
+//! connects.
 
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -32,10 +34,18 @@ pub(super) struct SyncSessions {
     round: Vec<NodeId>,
     /// Peers without differences in the last session.
     equal: BTreeSet<NodeId>,
-    /// Numbers and times of the latest offers.
-    offers: VecDeque<(u64, Instant)>,
+    /// Latest offers of this node, newest first.
+    offers: VecDeque<SentOffer>,
     /// Round trips of the last two offers that were answered.
     round_trips: [Duration; 2],
+}
+
+/// Offer of a session, remembered to measure its round trip.
+#[derive(Debug)]
+struct SentOffer {
+    /// Session number.
+    turn: u64,
+    sent_at: Instant,
 }
 
 /// Active sync session.
@@ -102,12 +112,13 @@ impl SyncSessions {
     /// the latest offer.
     pub(super) fn on_answer(&mut self, now: Now, turn: Option<u64>) {
         let turn = turn.unwrap_or(self.turns);
-        if let Some((_, at)) = self.offers.iter().find(|(offer, _)| *offer == turn) {
-            let [_, last] = self.round_trips;
-            self.round_trips = [last, now.at.since(*at)];
-        }
+        let Some(offer) = self.offers.iter().find(|offer| offer.turn == turn) else { return };
+
+        let [_, latest] = self.round_trips;
+        self.round_trips = [latest, now.at.since(offer.sent_at)];
     }
 
+    /// Whether the last session with `peer` found no differences.
     pub(super) fn is_equal(&self, peer: NodeId) -> bool {
         self.equal.contains(&peer)
     }
@@ -131,6 +142,7 @@ impl SyncSessions {
     pub(super) fn run_round(&mut self, peers: &[NodeId], out: &mut Outbox) {
         self.equal.retain(|peer| peers.contains(peer));
         self.round.retain(|peer| peers.contains(peer));
+
         if self.round.is_empty() {
             self.round = peers.to_vec();
             // Fisher–Yates shuffle: all orders are equally likely.
@@ -139,6 +151,7 @@ impl SyncSessions {
                 self.round.swap(last, swap);
             }
         }
+
         if let Some(peer) = self.round.pop() {
             self.schedule(peer);
         }
@@ -149,21 +162,29 @@ impl SyncSessions {
         if self.is_busy(now) || now.at < self.pause_until || self.queue.is_empty() {
             return None;
         }
+
         let pick = out.random_below(u64::try_from(self.queue.len()).unwrap_or(u64::MAX));
         let peer = self.queue.swap_remove(usize::try_from(pick).unwrap_or(0));
+
         self.turns += 1;
         self.offers.truncate(Self::MEASURED_OFFERS - 1);
-        self.offers.push_front((self.turns, now.at));
+        self.offers.push_front(SentOffer { turn: self.turns, sent_at: now.at });
         self.current =
             Some(SyncSession { peer, turn: self.turns, is_offerer: true, last_message: now.at });
+
         Some((peer, self.turns))
     }
 
     /// Returns the time at which [`Self::start_next`] can start a session.
     pub(super) fn next_timeout(&self) -> Option<Instant> {
-        let free_at =
-            self.current.map_or(Instant(0), |session| session.last_message + self.timeout());
-        (!self.queue.is_empty()).then(|| free_at.max(self.pause_until))
+        if self.queue.is_empty() {
+            return None;
+        }
+
+        match self.current {
+            Some(session) => Some(self.pause_until.max(session.last_message + self.timeout())),
+            None => Some(self.pause_until),
+        }
     }
 
     /// Returns `true` if a session is active.
@@ -171,19 +192,20 @@ impl SyncSessions {
         self.current.is_some_and(|session| now.at < session.last_message + self.timeout())
     }
 
-    /// Returns `true` if this node's offer to `peer` takes precedence over the crossing offer.
+    /// Returns `true` if this node and `peer` have offered each other a session at the same time,
+    /// and this node's offer wins. The lower node id wins.
     pub(super) fn has_precedence(&self, now: Now, peer: NodeId) -> bool {
         self.me < peer && self.is_busy(now) && self.is_with(peer)
     }
 
     /// Accepts an offer of `peer`, unless a session with another peer is active.
     pub(super) fn accept(&mut self, now: Now, peer: NodeId, turn: u64) -> bool {
-        let is_free = !self.is_busy(now) || self.is_with(peer);
-        if is_free {
-            self.current =
-                Some(SyncSession { peer, turn, is_offerer: false, last_message: now.at });
+        if self.is_busy(now) && !self.is_with(peer) {
+            return false;
         }
-        is_free
+
+        self.current = Some(SyncSession { peer, turn, is_offerer: false, last_message: now.at });
+        true
     }
 
     /// Returns the state of session `turn` with `peer`.
@@ -191,7 +213,7 @@ impl SyncSessions {
         match self.current {
             Some(session) if session.peer == peer && session.turn == turn => SyncState::Current,
             Some(session) if session.peer != peer && self.is_busy(now) => SyncState::Busy,
-            Some(_) | None => SyncState::Over,
+            _ => SyncState::Over,
         }
     }
 
@@ -210,7 +232,9 @@ impl SyncSessions {
 
     /// Ends the session with `peer`.
     pub(super) fn end(&mut self, peer: NodeId) {
-        self.current.take_if(|session| session.peer == peer);
+        if self.is_with(peer) {
+            self.current = None;
+        }
     }
 
     /// Ends the session that this node offered to `peer`, as there are no differences; an accepted
@@ -230,9 +254,11 @@ impl SyncSessions {
     /// Ends the session with a busy `peer`, which will offer one later.
     pub(super) fn on_busy(&mut self, now: Now, peer: NodeId, out: &mut Outbox) {
         self.end(peer);
+
+        // On a slow network, the pause grows by as much as the timeout has grown.
         let max_pause = Self::MAX_BUSY_PAUSE + self.timeout().saturating_sub(Self::TIMEOUT);
-        let max_pause = max_pause.saturating_micros();
-        self.pause_until = now.at + Duration::from_micros(out.random_below(max_pause));
+        let pause = Duration::from_micros(out.random_below(max_pause.saturating_micros()));
+        self.pause_until = now.at + pause;
     }
 
     /// Forgets a disconnected peer.

@@ -1,4 +1,8 @@
 //! Failure detector of a single peer, based on its heartbeats.
+//!
+//! The detector learns how regularly the peer's heartbeats arrive, and rates the current silence
+//! against that. A suspicious silence does not mark the peer as down: it only makes `judge` ask
+//! other members about the peer.
 
 use std::{collections::VecDeque, time::Duration};
 
@@ -10,7 +14,9 @@ use covey_types::{limits::HEARTBEAT_INTERVAL, time::Instant};
 /// distribution's tail, which needs no error function.
 #[derive(Clone, Debug, Default)]
 pub struct PhiEstimator {
+    /// Arrival of the latest heartbeat.
     last: Option<Instant>,
+    /// Times between recent heartbeats, oldest first.
     gaps: VecDeque<Duration>,
 }
 
@@ -32,6 +38,7 @@ impl PhiEstimator {
                 self.gaps.pop_front();
             }
         }
+
         self.last = Some(now);
     }
 
@@ -57,8 +64,14 @@ impl PhiEstimator {
     pub fn value(&self, silence: Duration) -> f64 {
         let (mean, deviation) = self.distribution();
         let y = (silence.as_secs_f64() - mean) / deviation;
-        let tail = (-y * 0.070_566f64.mul_add(y * y, 1.5976)).exp();
-        if y > 0.0 { -(tail / (1.0 + tail)).log10() } else { -(1.0 - 1.0 / (1.0 + tail)).log10() }
+
+        // The approximation yields the odds of a gap that is `y` deviations above the mean or more.
+        let odds = (-y * 0.070_566f64.mul_add(y * y, 1.5976)).exp();
+        // Both forms are equal, but the first stays precise for tiny odds, and the second stays
+        // finite for huge odds.
+        let probability = if y > 0.0 { odds / (1.0 + odds) } else { 1.0 - 1.0 / (1.0 + odds) };
+
+        -probability.log10()
     }
 
     /// Returns `true` if φ of a silence exceeds [`Self::THRESHOLD`].
@@ -73,13 +86,16 @@ impl PhiEstimator {
     /// Returns the mean and the standard deviation of the gaps, in seconds.
     fn distribution(&self) -> (f64, f64) {
         let expected = HEARTBEAT_INTERVAL.as_secs_f64();
-        let count = u32::try_from(self.gaps.len()).map_or(1.0, f64::from);
+        let min_deviation = Self::MIN_DEVIATION.as_secs_f64();
         if self.gaps.is_empty() {
-            return (expected, Self::MIN_DEVIATION.as_secs_f64());
+            return (expected, min_deviation);
         }
+
+        let count = u32::try_from(self.gaps.len()).map_or(1.0, f64::from);
         let mean = self.gaps.iter().map(Duration::as_secs_f64).sum::<f64>() / count;
-        let square = |gap: &Duration| (gap.as_secs_f64() - mean).powi(2);
-        let variance = self.gaps.iter().map(square).sum::<f64>() / count;
-        (mean.max(expected), variance.sqrt().max(Self::MIN_DEVIATION.as_secs_f64()))
+        let variance =
+            self.gaps.iter().map(|gap| (gap.as_secs_f64() - mean).powi(2)).sum::<f64>() / count;
+
+        (mean.max(expected), variance.sqrt().max(min_deviation))
     }
 }

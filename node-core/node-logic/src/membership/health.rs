@@ -15,7 +15,9 @@ use covey_types::time::Instant;
 /// most three times as long to accuse a peer.
 #[derive(Clone, Copy, Debug)]
 pub struct Health {
+    /// Penalty for late timers; zero on a healthy node.
     points: u32,
+    /// Start of the current recovery interval.
     good_since: Instant,
 }
 

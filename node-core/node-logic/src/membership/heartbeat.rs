@@ -1,4 +1,8 @@
 //! Heartbeats, their echoes, and graceful leaves.
+//!
+//! Every node sends heartbeats to its connected peers. They carry a liveness *stamp*, which begins
+//! with the sender's *incarnation* (the number of its current run), so that delayed messages can be
+//! recognized. Some heartbeats are echoed, which measures the round trip.
 
 use covey_types::{
     event::DownCause,
@@ -20,18 +24,22 @@ impl Membership {
     /// Number of heartbeats after which a peer echoes one.
     const HEARTBEATS_PER_ECHO: u64 = 2;
 
+    /// Sends the current heartbeat to `node`, and notes the time if an echo is expected.
     pub(super) fn send_heartbeat(&mut self, now: Now, node: NodeId, out: &mut Outbox) {
         let stamp = self.stamp;
         let seq = self.seq;
         let resuming = self.is_resuming(self.me);
+
         if let Some(peer) = self.peers.get_mut(&node)
             && seq.is_multiple_of(Self::HEARTBEATS_PER_ECHO)
         {
             peer.on_echo_requested(now.at, seq);
         }
+
         send(node, DetectorMessage::Heartbeat { stamp, seq, resuming }, out);
     }
 
+    /// Handles a heartbeat, which clears all suspicion of its sender.
     pub(super) fn on_heartbeat(
         &mut self,
         now: Now,
@@ -43,38 +51,46 @@ impl Membership {
     ) {
         let Some(peer) = self.peers.get_mut(&from) else { return };
         let incarnation = stamp.incarnation;
+
         // Heartbeats after a graceful leave are late messages of an incarnation that ended.
         if stamp < peer.stamp || peer.left == Some(incarnation) {
             return;
         }
+
         // Heartbeats that the peer sent before it announced its sleep are late messages too.
-        if peer.sleep_start.is_some_and(|(sleep_incarnation, last_seq)| {
-            sleep_incarnation == incarnation && seq <= last_seq
-        }) {
+        if let Some((sleep_incarnation, last_seq)) = peer.sleep_start
+            && sleep_incarnation == incarnation
+            && seq <= last_seq
+        {
             return;
         }
+
         peer.sleep_start = None;
         if incarnation > peer.stamp.incarnation {
             peer.begin_incarnation(stamp);
         }
+
         peer.stamp = stamp;
         peer.is_resuming = resuming;
         peer.phi.record_heartbeat(now.at);
         peer.heard_at = now.at;
         peer.heartbeats = peer.heartbeats.saturating_add(1);
         peer.clear_suspicion();
+
         if peer.heartbeats == 1 && !peer.state.is_present() {
             out.internal_event(InternalEvent::IncarnationSeen(from, incarnation));
         }
         if seq.is_multiple_of(Self::HEARTBEATS_PER_ECHO) {
             send(from, DetectorMessage::Echo { seq }, out);
         }
+
         // A single heartbeat may be a late message, so it takes two to make a peer alive.
         if peer.heartbeats >= 2 && peer.state != PeerState::Alive {
             self.set_state(now, from, PeerChange::Alive, out);
         }
     }
 
+    /// Handles the goodbye of a peer, unless the peer is known to have restarted since.
     pub(super) fn on_graceful_leave(
         &mut self,
         now: Now,

@@ -1,4 +1,8 @@
 //! State transitions of a silent peer: doubtful, suspect, down.
+//!
+//! A peer is *doubtful* when its heartbeats are overdue. This node then *probes* it indirectly, by
+//! asking other members whether they still hear it. If none does, the peer becomes *suspect* and is
+//! *accused* before all members. It is *down* after a timeout that shrinks with each accuser.
 
 use std::time::Duration;
 
@@ -23,9 +27,11 @@ impl Membership {
         self.redial(now, node, out);
     }
 
+    /// Probes, accuses or gives up a present peer, depending on how long it has been silent.
     fn judge(&mut self, now: Now, node: NodeId, out: &mut Outbox) {
         let health = self.health;
         let Some(peer) = self.peers.get_mut(&node) else { return };
+
         let direct_silence = peer.phi.silence(now.at);
         let is_doubtful = direct_silence > health.stretch(SUSPECT_AFTER)
             || peer.phi.is_suspicious(health.shrink(direct_silence));
@@ -33,23 +39,30 @@ impl Membership {
             peer.doubtful_since = None;
             return;
         }
+
         let doubtful_since = *peer.doubtful_since.get_or_insert(now.at);
+        // Unlike the direct silence, this one also ends when another member hears the peer.
         let silence = peer.silence(now.at);
         let state = peer.state;
         let accuser_count = peer.accusers.len();
         let incarnation = peer.stamp.incarnation;
+
         let is_probe_due = peer.probe_at <= now.at;
         if is_probe_due {
             peer.probe_at = now.at + Self::PROBE_INTERVAL;
         }
+
         let witness_count = self.witnesses_for(node).count();
         if silence >= health.stretch(suspicion::timeout(accuser_count, witness_count)) {
             self.set_state(now, node, PeerChange::Gone(DownCause::Silent), out);
             return;
         }
+
         if is_probe_due {
             self.probe(node, incarnation, out);
         }
+
+        // The other members get time to answer the probe before the peer is accused.
         let is_probing_done =
             witness_count == 0 || now.at.since(doubtful_since) >= Self::PROBE_TIMEOUT;
         if state == PeerState::Alive && is_probing_done && silence > health.stretch(SUSPECT_AFTER) {

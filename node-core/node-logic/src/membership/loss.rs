@@ -1,4 +1,9 @@
 //! Evidence about absent members: losses that were announced, seen, or not seen.
+//!
+//! A member that this node cannot reach may still be running, if it is this node that slept or was
+//! cut off. Before an agent is taken over, other services therefore ask how much is known about the
+//! loss. The answer rests on this node's *witness*, the router or link that it probes, and on how
+//! many members stayed reachable (invariant M6 of `membership`).
 
 use std::time::Duration;
 
@@ -50,9 +55,11 @@ pub(super) struct Absence {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum AbsenceCause {
+    /// The member announced its leave or its sleep.
     Announced,
     /// The member's machine has refused connections ever since.
     Refused,
+    /// The member's heartbeats have stopped.
     Silent,
 }
 
@@ -76,36 +83,56 @@ impl Membership {
         let Some(absence) = self.peers.get(&node).and_then(|peer| peer.absence) else {
             return Some(Loss::Unseen);
         };
+
+        let has_been_awake = self.awake_since < absence.heard_at && !self.is_asleep();
+        if !has_been_awake {
+            return Some(Loss::Unseen);
+        }
+
         let silent_for = now.at.since(absence.silent_since);
-        let is_awake = self.awake_since < absence.heard_at && !self.is_asleep();
         let is_unbroken = self.witness.is_unbroken(absence.heard_at, now.at);
+        match absence.cause {
+            AbsenceCause::Announced if is_unbroken => return Some(Loss::Announced),
+            // A refusal comes from the member's machine, so the network between them works.
+            AbsenceCause::Refused => return Some(Loss::Seen { silent_for }),
+            AbsenceCause::Announced | AbsenceCause::Silent => {}
+        }
+
         // The last heartbeat precedes a network cut by less than `SUSPECT_AFTER`. A probe of the
         // witness that succeeded after that time thus shows that this node was not cut off.
         let is_confirmed = self.witness.has_confirmed(absence.silent_since + SUSPECT_AFTER);
-        let is_witnessed = is_unbroken && is_confirmed && absence.stayed * 2 >= absence.up_before;
-        let is_outvoted = || silent_for >= Self::ROUTER_RESTART && self.keeps_majority(absence);
-        Some(match absence.cause {
-            _ if !is_awake => Loss::Unseen,
-            AbsenceCause::Announced if is_unbroken => Loss::Announced,
-            AbsenceCause::Refused => Loss::Seen { silent_for },
-            _ if is_witnessed || is_outvoted() => Loss::Seen { silent_for },
-            AbsenceCause::Announced | AbsenceCause::Silent => Loss::Unseen,
-        })
+        let has_half_stayed = absence.stayed * 2 >= absence.up_before;
+        if is_unbroken && is_confirmed && has_half_stayed {
+            return Some(Loss::Seen { silent_for });
+        }
+
+        // Without a witness, it takes a majority that has outlasted a restart of the router.
+        if silent_for >= Self::ROUTER_RESTART && self.keeps_majority(absence) {
+            return Some(Loss::Seen { silent_for });
+        }
+
+        Some(Loss::Unseen)
     }
 
-    /// Returns the time since the last message of an absent member; `None` if the member is present,
-    /// or never was.
+    /// Returns the time since the last message of an absent member; `None` if the member is
+    /// present, or never was.
     pub(crate) fn absent_for(&self, now: Now, node: NodeId) -> Option<Duration> {
-        Some(now.at.since(self.peers.get(&node)?.absence?.silent_since))
+        let absence = self.peers.get(&node)?.absence?;
+        Some(now.at.since(absence.silent_since))
     }
 
     /// Returns `true` if this node has been with a majority ever since it lost the absent `node`.
     pub(crate) fn has_kept_majority(&self, node: NodeId) -> bool {
-        let absence = self.peers.get(&node).and_then(|peer| peer.absence);
-        absence.is_some_and(|it| it.stayed * 2 > it.up_before && self.keeps_majority(it))
+        let Some(absence) = self.peers.get(&node).and_then(|peer| peer.absence) else {
+            return false;
+        };
+
+        let has_majority_stayed = absence.stayed * 2 > absence.up_before;
+        has_majority_stayed && self.keeps_majority(absence)
     }
 
-    /// Returns `true` if the machine of an absent member refuses connections: its node does not run.
+    /// Returns `true` if the machine of an absent member refuses connections: its node does not
+    /// run.
     #[must_use]
     pub fn is_refusing(&self, now: Now, node: NodeId) -> bool {
         self.peers.get(&node).is_some_and(|peer| is_refusing(peer, now.at))
@@ -117,15 +144,18 @@ impl Membership {
     pub fn reachable_since(&self, now: Now, node: NodeId) -> Option<Instant> {
         let absence = self.peers.get(&node).and_then(|peer| peer.absence);
         let silent_since = absence.map(|absence| absence.silent_since).unwrap_or_default();
+
         // This node counts as cut off only if its router fell silent together with the member, or
         // later. A router that was silent while the member was still reachable proves nothing.
         // Neither does a lost link, because the member may be at the other end of the cable.
-        let is_cut_off = self.witness.kind() == Witness::Router
-            && self
-                .witness
-                .lost_since(now.at)
-                .is_some_and(|lost_at| lost_at + SUSPECT_AFTER >= silent_since);
-        (!is_cut_off).then(|| silent_since.max(self.witness.interrupted_until()))
+        if self.witness.kind() == Witness::Router
+            && let Some(lost_at) = self.witness.lost_since(now.at)
+            && lost_at + SUSPECT_AFTER >= silent_since
+        {
+            return None;
+        }
+
+        Some(silent_since.max(self.witness.interrupted_until()))
     }
 
     /// Returns the kind of this node's witness.
@@ -149,13 +179,17 @@ impl Membership {
     /// counts as silent from now on.
     pub(super) fn watch_uplink(&mut self, now: Now, out: &mut Outbox) {
         let mut rate = if self.peers.is_empty() { ProbeRate::Alone } else { ProbeRate::Idle };
+
         for peer in self.peers.values_mut() {
-            let is_refusing = is_refusing(peer, now.at);
-            let is_present = peer.state.is_present();
             if peer.doubtful_since.is_some() {
                 rate = ProbeRate::Urgent;
             }
-            let Some(absence) = peer.absence.as_mut().filter(|_| !is_present) else { continue };
+            if peer.state.is_present() {
+                continue;
+            }
+
+            let is_refusing = is_refusing(peer, now.at);
+            let Some(absence) = &mut peer.absence else { continue };
             if absence.cause == AbsenceCause::Refused && !is_refusing {
                 absence.cause = AbsenceCause::Silent;
             }
@@ -163,6 +197,7 @@ impl Membership {
                 rate = ProbeRate::Urgent;
             }
         }
+
         if !self.is_asleep() && self.witness.begin_probe(now.at, rate) {
             out.effect(Effect::ProbeUplink);
         }
@@ -187,12 +222,17 @@ impl Membership {
             PeerChange::Gone(DownCause::Refused) => Some(AbsenceCause::Refused),
             PeerChange::Gone(DownCause::Silent) => Some(AbsenceCause::Silent),
         };
-        let absence = cause.filter(|_| was_present).map(|cause| self.absence(now, peer, cause));
+
+        let absence = match cause {
+            Some(cause) if was_present => Some(self.absence(now, peer, cause)),
+            None if !was_present => None,
+            // The peer stays present, or stays absent.
+            _ => return,
+        };
+
         let Some(peer) = self.peers.get_mut(&node) else { return };
-        if absence.is_some() {
-            peer.absence = absence;
-        } else if cause.is_none() && !was_present {
-            peer.absence = None;
+        peer.absence = absence;
+        if absence.is_none() {
             peer.present_since = now.at;
         }
     }
@@ -204,38 +244,50 @@ impl Membership {
     /// or were declared down a moment earlier.
     fn absence(&self, now: Now, lost: &Peer, cause: AbsenceCause) -> Absence {
         let silent_since = now.at.ago(lost.silence(now.at));
-        let has_stayed = |peer: &&Peer| {
-            let heard_at = now.at.ago(peer.silence(now.at));
-            peer.state.is_present() && heard_at > silent_since + SUSPECT_AFTER
-        };
-        let is_alive = |peer: &&Peer| peer.state == PeerState::Alive;
         let up_before = self.count_up_before(silent_since);
+
         let stayed = match cause {
-            AbsenceCause::Silent => 1 + self.peers.values().filter(has_stayed).count(),
+            AbsenceCause::Silent => {
+                let heard_later = self.peers.values().filter(|peer| {
+                    let heard_at = now.at.ago(peer.silence(now.at));
+                    peer.state.is_present() && heard_at > silent_since + SUSPECT_AFTER
+                });
+                1 + heard_later.count()
+            }
             // The loss is known at once, before any other member could be heard again, so all live
             // peers count. The lost member is still among them and stands for this node.
             AbsenceCause::Announced | AbsenceCause::Refused => {
-                self.peers.values().filter(is_alive).count().max(1)
+                self.peers.values().filter(|peer| peer.state == PeerState::Alive).count().max(1)
             }
         };
+
         Absence { at: now.at, silent_since, heard_at: lost.heard_at, cause, up_before, stayed }
     }
 
     /// Returns the number of members that may have run until `silent_since`, including this node.
     pub(super) fn count_up_before(&self, silent_since: Instant) -> usize {
-        let was_up = |peer: &&Peer| {
-            let fell_silent_too = |absence: Absence| {
+        let mut count = 1;
+        for peer in self.peers.values() {
+            let fell_silent_too = peer.absence.is_some_and(|absence| {
                 absence.cause == AbsenceCause::Silent && absence.at >= silent_since
-            };
-            peer.state.is_present() || peer.absence.is_some_and(fell_silent_too)
-        };
-        1 + self.peers.values().filter(was_up).count()
+            });
+            if peer.state.is_present() || fell_silent_too {
+                count += 1;
+            }
+        }
+        count
     }
 
     /// Returns `true` if more than half of the members from before a loss have been present since.
     fn keeps_majority(&self, absence: Absence) -> bool {
-        let has_stayed = |peer: &&Peer| peer.state.is_present() && peer.present_since < absence.at;
-        (1 + self.peers.values().filter(has_stayed).count()) * 2 > absence.up_before
+        let stayed_peers = self
+            .peers
+            .values()
+            .filter(|peer| peer.state.is_present() && peer.present_since < absence.at)
+            .count();
+
+        // This node counts too.
+        (stayed_peers + 1) * 2 > absence.up_before
     }
 }
 

@@ -1,4 +1,8 @@
 //! Table of peers, and its updates.
+//!
+//! The node passes messages of the failure detector and timeouts to `Membership`, which dispatches
+//! them to the sibling modules. Every verdict ends in `set_state`. Most other services only ask
+//! whether a member is *present*, which means alive or suspect. The *roster* says who is a member.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -25,6 +29,7 @@ use crate::{
 #[derive(Debug)]
 pub struct Membership {
     pub(super) me: NodeId,
+    /// Liveness stamp of this node, which its heartbeats carry.
     pub(super) stamp: LivenessStamp,
     pub(super) peers: BTreeMap<NodeId, Peer>,
     /// Sequence number of the latest heartbeat of this node.
@@ -38,7 +43,9 @@ pub struct Membership {
     /// Time of the latest step.
     pub(super) last_step: Now,
     pub(super) published: PublishedViews,
+    /// Whether this node has announced its graceful leave.
     pub(super) leaving: bool,
+    /// Evidence that this node itself has been in its network.
     pub(super) witness: WitnessLog,
     /// Start of this node, or its latest resume.
     pub(super) awake_since: Instant,
@@ -81,14 +88,17 @@ impl Membership {
     /// Returns the state of a member.
     #[must_use]
     pub fn state(&self, node: NodeId) -> PeerState {
-        if node == self.me {
-            return match (self.leaving, self.is_asleep()) {
-                (true, _) => PeerState::Left,
-                (false, true) => PeerState::Sleeping,
-                (false, false) => PeerState::Alive,
-            };
+        if node != self.me {
+            return self.peers.get(&node).map_or(PeerState::Unseen, |peer| peer.state);
         }
-        self.peers.get(&node).map_or(PeerState::Unseen, |peer| peer.state)
+
+        if self.leaving {
+            PeerState::Left
+        } else if self.is_asleep() {
+            PeerState::Sleeping
+        } else {
+            PeerState::Alive
+        }
     }
 
     /// Returns `true` if this node lost all other members at once, at least two: a local network
@@ -103,6 +113,7 @@ impl Membership {
                 PeerState::Unseen | PeerState::Left | PeerState::Sleeping => {}
             }
         }
+
         down_count > 1
     }
 
@@ -157,6 +168,7 @@ impl Membership {
                 self.peers.insert(*node, peer);
             }
         }
+
         let former_members: Vec<NodeId> =
             self.peers.keys().filter(|node| !members.contains(node)).copied().collect();
         for node in former_members {
@@ -214,21 +226,26 @@ impl Membership {
         if self.heartbeat_at <= now.at {
             self.heartbeat_at = now.at + HEARTBEAT_INTERVAL;
             self.seq += 1;
+
             // A node that is leaving or asleep sends no heartbeats, because its peers would mark it
             // as alive again.
-            let is_muted = self.leaving || self.is_asleep();
-            for node in if is_muted { Vec::new() } else { self.connected() } {
-                self.send_heartbeat(now, node, out);
+            if !self.leaving && !self.is_asleep() {
+                for node in self.connected() {
+                    self.send_heartbeat(now, node, out);
+                }
             }
         }
+
         if self.check_at <= now.at {
             self.health.on_timer(now.at, now.at.since(self.check_at));
             self.check_at = now.at + DETECT_INTERVAL;
             self.advance_sleep_state(now, out);
+
             let nodes: Vec<NodeId> = self.peers.keys().copied().collect();
             for node in nodes {
                 self.check(now, node, out);
             }
+
             self.watch_uplink(now, out);
             self.publish_views(now, out);
         }
@@ -269,6 +286,7 @@ impl Membership {
         out: &mut Outbox,
     ) {
         self.record_presence(now, node, change);
+
         let Some(peer) = self.peers.get_mut(&node) else { return };
         let state = match change {
             PeerChange::Alive => PeerState::Alive,
@@ -277,23 +295,19 @@ impl Membership {
             PeerChange::Gone(DownCause::Left) => PeerState::Left,
             PeerChange::Gone(DownCause::Refused | DownCause::Silent) => PeerState::Down,
         };
+
         let old_state = std::mem::replace(&mut peer.state, state);
         if old_state == state {
             return;
         }
+
         peer.since = now.wall;
         if state.is_gone() {
-            peer.heartbeats = 0;
-            peer.remote_heartbeat = None;
-            peer.is_resuming = false;
-            // `refused` stays set: remote members may still probe for it.
-            peer.witnesses.clear();
-            peer.accusers.clear();
-            peer.doubtful_since = None;
-            peer.dial_at = now.at + Peer::BACKOFF.0;
-            peer.backoff = Peer::BACKOFF.0;
+            peer.on_gone(now.at);
         }
+
         match change {
+            // A suspect was never reported as down, so its recovery is not reported either.
             PeerChange::Alive if old_state == PeerState::Suspect => {}
             PeerChange::Alive => out.event(EventKind::MemberUp { node }),
             PeerChange::Suspect => out.event(EventKind::MemberSuspected { node }),
@@ -303,6 +317,7 @@ impl Membership {
                 out.event(EventKind::MemberDown { node, cause });
             }
         }
+
         if old_state.is_present() != state.is_present() {
             let liveness = if state.is_present() { Liveness::Present } else { Liveness::Absent };
             out.internal_event(InternalEvent::LivenessChanged(node, liveness));

@@ -1,4 +1,8 @@
 //! Early evidence about present members, for steps that are harmless if the member returns.
+//!
+//! Declaring a member down takes several seconds, in which it still counts as *present*. Some steps
+//! need not wait that long, such as letting a spare instance of a service answer. They use the
+//! weaker verdicts of this module.
 
 use covey_types::{ids::NodeId, limits::OVERDUE_AFTER, time::Now};
 
@@ -10,24 +14,28 @@ use crate::{
 impl Membership {
     /// Iterates over the present members whose heartbeats at this node are overdue.
     pub(crate) fn overdue(&self, now: Now) -> impl Iterator<Item = NodeId> {
-        let peers = self.peers.iter().filter(move |(_, peer)| self.is_overdue(now, peer));
-        peers.map(|(node, _)| *node)
+        self.peers.iter().filter(move |(_, peer)| self.is_overdue(now, peer)).map(|(node, _)| *node)
     }
 
     /// Returns `true` if `node` is suspect, and this node has evidence that it is not cut off
     /// itself: its witness, and half of the members, as for a loss that is seen (M6).
     pub(crate) fn is_presumed_lost(&self, now: Now, node: NodeId) -> bool {
-        let suspect = self.peers.get(&node).filter(|peer| peer.state == PeerState::Suspect);
-        let Some(peer) = suspect else { return false };
-        let present = 1 + self.peers.values().filter(|peer| peer.state.is_present()).count();
-        let heard = present - self.overdue(now).count();
+        let Some(peer) = self.peers.get(&node) else { return false };
+        if peer.state != PeerState::Suspect || !self.may_accuse() {
+            return false;
+        }
+
+        // If this node was cut off, that happened before the first missed heartbeat. A later
+        // answer of the witness, its router or link, therefore rules it out.
         let silent_since = now.at.ago(peer.silence(now.at));
-        // A cut of this node precedes the first missed heartbeat, so a later probe rules it out.
-        let cut_before = silent_since + OVERDUE_AFTER;
-        self.may_accuse()
-            && self.witness.is_unbroken(peer.heard_at, now.at)
-            && self.witness.has_confirmed(cut_before)
-            && heard * 2 >= self.count_up_before(silent_since)
+        let is_witnessed = self.witness.is_unbroken(peer.heard_at, now.at)
+            && self.witness.has_confirmed(silent_since + OVERDUE_AFTER);
+
+        // The counts include this node.
+        let present_count = 1 + self.peers.values().filter(|peer| peer.state.is_present()).count();
+        let heard_count = present_count - self.overdue(now).count();
+
+        is_witnessed && heard_count * 2 >= self.count_up_before(silent_since)
     }
 
     fn is_overdue(&self, now: Now, peer: &Peer) -> bool {

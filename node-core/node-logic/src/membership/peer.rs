@@ -1,4 +1,8 @@
 //! State of a single peer.
+//!
+//! `Membership` keeps a `Peer` for every other member: the evidence for and against its liveness,
+//! the schedule of dial attempts, and recent round trips. Most evidence applies to one
+//! *incarnation*, a single run of the peer, and is discarded when the peer restarts.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -73,8 +77,11 @@ pub struct Peer {
 impl Peer {
     /// First and maximum delay between dial attempts. Dials are cheap on a LAN, and a healed
     /// network should be noticed within seconds.
-    pub const BACKOFF: (Duration, Duration) =
-        (Duration::from_millis(250), Duration::from_millis(2_000));
+    pub const BACKOFF: (Duration, Duration) = (Self::FIRST_BACKOFF, Self::MAX_BACKOFF);
+    /// Delay at which the backoff starts.
+    pub(super) const FIRST_BACKOFF: Duration = Duration::from_millis(250);
+    /// Delay at which the backoff stops doubling.
+    pub(super) const MAX_BACKOFF: Duration = Duration::from_millis(2_000);
     /// Number of remembered round trips; at one per second they cover a minute.
     const MAX_ROUND_TRIPS: usize = 60;
 
@@ -99,7 +106,7 @@ impl Peer {
             accusers: BTreeSet::new(),
             dial_at,
             redials: 0,
-            backoff: Self::BACKOFF.0,
+            backoff: Self::FIRST_BACKOFF,
             probe_at: dial_at,
             pending_echo: None,
             heard_at: Instant::default(),
@@ -113,7 +120,10 @@ impl Peer {
     #[must_use]
     pub fn silence(&self, now: Instant) -> Duration {
         let direct = self.phi.silence(now);
-        self.remote_heartbeat.map_or(direct, |at| direct.min(now.since(at)))
+        match self.remote_heartbeat {
+            Some(heard_at) => direct.min(now.since(heard_at)),
+            None => direct,
+        }
     }
 
     /// Excludes the time from `span` ago until `now` from the silence.
@@ -130,6 +140,21 @@ impl Peer {
         self.doubtful_since = None;
     }
 
+    /// Discards the evidence about a peer that is now gone, and restarts the dial backoff.
+    pub(super) fn on_gone(&mut self, now: Instant) {
+        self.heartbeats = 0;
+        self.remote_heartbeat = None;
+        self.is_resuming = false;
+
+        // `refused` stays set, because other members may still probe for it.
+        self.witnesses.clear();
+        self.accusers.clear();
+        self.doubtful_since = None;
+
+        self.dial_at = now + Self::FIRST_BACKOFF;
+        self.backoff = Self::FIRST_BACKOFF;
+    }
+
     /// Starts a new incarnation: the state of the previous incarnation is void.
     pub fn begin_incarnation(&mut self, stamp: LivenessStamp) {
         self.stamp = stamp;
@@ -142,10 +167,13 @@ impl Peer {
     /// Records a heartbeat that requests an echo. The previous echo is late if still pending after
     /// [`HEARTBEAT_INTERVAL`].
     pub fn on_echo_requested(&mut self, now: Instant, seq: u64) {
-        let previous = self.pending_echo.replace((seq, now));
-        if previous.is_some_and(|(_, sent_at)| now.since(sent_at) >= HEARTBEAT_INTERVAL) {
+        if let Some((_, sent_at)) = self.pending_echo
+            && now.since(sent_at) >= HEARTBEAT_INTERVAL
+        {
             self.add_round_trip(None);
         }
+
+        self.pending_echo = Some((seq, now));
     }
 
     /// Records an echo.

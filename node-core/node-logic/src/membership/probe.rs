@@ -1,4 +1,8 @@
 //! Indirect probes of silent peers.
+//!
+//! Missing heartbeats may only mean that one path through the network is broken. Before it suspects
+//! a peer, a node therefore asks a few other members, the *witnesses*, when they last heard that
+//! peer. A heartbeat that a witness reports ends the silence too.
 
 use std::time::Duration;
 
@@ -42,10 +46,12 @@ impl Membership {
     pub(super) fn random_members(&self, target: NodeId, out: &mut Outbox) -> Vec<NodeId> {
         let mut candidates: Vec<NodeId> = self.witnesses_for(target).collect();
         let mut members = Vec::new();
+
         for _ in 0..Self::PROBE_FANOUT.min(candidates.len()) {
             let index = usize::try_from(out.random_below(candidates.len() as u64)).unwrap_or(0);
             members.push(candidates.swap_remove(index));
         }
+
         members
     }
 
@@ -71,6 +77,7 @@ impl Membership {
     ) {
         let may_accuse = self.may_accuse();
         let Some(peer) = self.peers.get_mut(&target) else { return };
+
         let silence = peer.phi.silence(now.at);
         let is_heard = peer.connected && peer.heartbeats > 0 && silence < Self::CONFIRMATION_TTL;
         let is_refusing = peer.refused.is_some_and(|at| now.at.since(at) < Self::REFUSAL_TTL);
@@ -82,10 +89,12 @@ impl Membership {
         } else {
             (probed_incarnation, Reachability::Silent)
         };
+
         if !peer.connected && peer.dial_at <= now.at {
             peer.dial_at = now.at + Self::REDIAL_INTERVAL;
             out.effect(Effect::Dial { peer: target, addresses: Vec::new() });
         }
+
         send(from, DetectorMessage::ProbeAnswer { target, incarnation, reach }, out);
     }
 
@@ -100,13 +109,17 @@ impl Membership {
         out: &mut Outbox,
     ) {
         let Some(peer) = self.peers.get_mut(&target) else { return };
+
+        // Evidence about another run of the peer says nothing about this run.
         if incarnation != peer.stamp.incarnation || !peer.state.is_present() {
             return;
         }
+
         match reach {
             Reachability::Heard { silence_ms } => {
                 let heard_at = now.at.ago(Duration::from_millis(u64::from(silence_ms)));
                 peer.remote_heartbeat = peer.remote_heartbeat.max(Some(heard_at));
+
                 if peer.state == PeerState::Suspect && peer.silence(now.at) < SUSPECT_AFTER {
                     self.set_state(now, target, PeerChange::Alive, out);
                 }

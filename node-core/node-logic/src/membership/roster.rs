@@ -1,4 +1,9 @@
 //! Members and their roles: valid certificates, within the limits set by admins.
+//!
+//! The node derives the roster from the shared values, and asks it whether a write is permitted. A
+//! *limit* is a revocation, by which an admin removes or demotes a member, or a member's own
+//! *departure*; it names the earlier writes of that member that it *keeps* valid. By a
+//! *succession*, a member makes itself an admin after all admins were lost.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -7,7 +12,7 @@ use std::{
 
 use covey_types::{
     alert::AlertRule,
-    certificate::{Certificate, Link, Revocation, Revocations, Role, VerifiedLinks},
+    certificate::{Certificate, Revocation, Revocations, Role, VerifiedLinks},
     hlc::Stamp,
     ids::{ClusterId, NodeId},
     time::Wall,
@@ -52,32 +57,8 @@ impl Roster {
         now: Wall,
     ) -> Self {
         let cluster = own_certificate.cluster;
-        let mut revoked = Revocations::default();
-        // A succession counts if the user of this node confirmed it, or joined under it.
-        let confirmed = own_certificate.node().map_or(&[][..], |me| successors_of(shared, me));
-        for certificate in confirmed.iter().chain([own_certificate]) {
-            revoked.accept_successions(certificate);
-        }
-        for (key, value) in shared.iter() {
-            if let (SharedKey::Revoked(node), SharedValue::Revoked(limit)) = (key, value) {
-                let lifts_limit =
-                    |link: &Link| link.node == *node && link.serial == limit_serial(shared, *node);
-                let limit = if limit.role.is_some() && revoked.successions().any(lifts_limit) {
-                    Arc::new(Revocation { role: Some(Role::Admin), ..Revocation::clone(limit) })
-                } else {
-                    Arc::clone(limit)
-                };
-                revoked.insert(*node, limit);
-            }
-            // Departures sort after all revocations. A node that leaves remains a member in its own
-            // view until it has founded its next cluster.
-            if let (SharedKey::Left(node, admission), SharedValue::Left(departure)) = (key, value)
-                && *admission == revoked.admission(*node)
-                && own_certificate.node() != Some(*node)
-            {
-                revoked.insert_departure(*node, Arc::clone(departure));
-            }
-        }
+        let revoked = collect_limits(own_certificate, shared);
+
         let certificates = shared.iter().filter_map(|(key, value)| match (key, value) {
             (SharedKey::Member(node), SharedValue::Member(certificate)) => {
                 Some((*node, &**certificate))
@@ -85,15 +66,17 @@ impl Roster {
             _ => None,
         });
         let own_entry = own_certificate.node().map(|node| (node, own_certificate));
-        let roles = certificates
-            .chain(own_entry)
-            .filter_map(|(node, certificate)| {
-                let (holder, _) =
-                    certificate.verify_with(&mut verified_links, cluster, now).ok()?;
-                let role = revoked.role(certificate)?;
-                (holder == node).then_some((node, role))
-            })
-            .collect();
+
+        let mut roles = BTreeMap::new();
+        for (node, certificate) in certificates.chain(own_entry) {
+            if let Ok((holder, _)) = certificate.verify_with(&mut verified_links, cluster, now)
+                && holder == node
+                && let Some(role) = revoked.role(certificate)
+            {
+                roles.insert(node, role);
+            }
+        }
+
         Self { cluster, roles, revoked, verified_links }
     }
 
@@ -132,17 +115,21 @@ impl Roster {
     /// The answer depends on the members and their limits alone, and not on the time of arrival.
     pub fn permits(&mut self, key: &SharedKey, stamp: Stamp, value: &SharedValue) -> bool {
         let writer = stamp.node;
-        let is_kept = |revoked: &Revocations, role: Role| {
-            revoked.keeps(writer, role, &write_id(key, stamp, value))
-        };
+
         match (key, value.known()) {
             // Any node may pass a certificate on, with a stamp that replaces no write of an admin.
             // Otherwise it could replace the certificate of a member with an earlier one.
             (SharedKey::Member(node), SharedValue::Member(certificate)) => {
-                let mut links = certificate.links.iter();
-                let is_issuer = links.any(|link| link.node == writer && link.role == Role::Admin)
-                    && (self.revoked.is_unlimited(writer) || is_kept(&self.revoked, Role::Admin));
-                (is_issuer || stamp == Stamp::oldest(writer))
+                let is_issuer = certificate
+                    .links
+                    .iter()
+                    .any(|link| link.node == writer && link.role == Role::Admin);
+                let is_valid_issuer = is_issuer
+                    && (self.revoked.is_unlimited(writer)
+                        || self.is_kept(key, stamp, value, Role::Admin));
+                let is_passed_on = stamp == Stamp::oldest(writer);
+
+                (is_valid_issuer || is_passed_on)
                     && self.revoked.role(certificate).is_some()
                     && self.is_certificate_of(*node, certificate)
             }
@@ -150,6 +137,7 @@ impl Roster {
             (SharedKey::Member(node), SharedValue::Deleted) => {
                 self.revoked.is_revoked(*node) || self.revoked.has_left(*node)
             }
+            // A node can announce only its own departure, and only for its current admission.
             (SharedKey::Left(node, admission), SharedValue::Left(departure)) => {
                 *node == writer
                     && *admission == self.revoked.admission(writer)
@@ -157,77 +145,131 @@ impl Roster {
                     && self.is_certificate_of(writer, &departure.certificate)
             }
             (_, known_value) => {
-                is_under_own_key(key, known_value)
-                    && required_role(writer, key, known_value).is_some_and(|role| {
-                        self.role(writer) >= Some(role) || is_kept(&self.revoked, role)
-                    })
+                if !is_under_own_key(key, known_value) {
+                    return false;
+                }
+
+                let Some(role) = required_role(writer, key, known_value) else { return false };
+                self.role(writer) >= Some(role) || self.is_kept(key, stamp, value, role)
             }
         }
+    }
+
+    /// Whether a limit on the writer keeps this write, which requires `role`, valid.
+    fn is_kept(&self, key: &SharedKey, stamp: Stamp, value: &SharedValue, role: Role) -> bool {
+        self.revoked.keeps(stamp.node, role, &write_id(key, stamp, value))
     }
 
     /// Returns `true` if the chain of `certificate` leads from the cluster key to `node`, expired
     /// or not.
     fn is_certificate_of(&mut self, node: NodeId, certificate: &Certificate) -> bool {
-        let holder = certificate.verify_with(&mut self.verified_links, self.cluster, Wall(0));
-        holder.is_ok_and(|(holder, _)| holder == node)
+        let verified = certificate.verify_with(&mut self.verified_links, self.cluster, Wall(0));
+        verified.is_ok_and(|(holder, _)| holder == node)
     }
+}
+
+/// Collects the successions, revocations and departures that count on this node.
+fn collect_limits(own_certificate: &Certificate, shared: &SharedValues) -> Revocations {
+    let me = own_certificate.node();
+    let mut revoked = Revocations::default();
+
+    // A succession counts if the user of this node confirmed it, or joined under it.
+    if let Some(me) = me {
+        for certificate in successors_of(shared, me) {
+            revoked.accept_successions(certificate);
+        }
+    }
+    revoked.accept_successions(own_certificate);
+
+    for (key, value) in shared.iter() {
+        if let (SharedKey::Revoked(node), SharedValue::Revoked(limit)) = (key, value) {
+            // A succession can lift a demotion, which leaves a role, but not a removal.
+            let is_lifted = limit.role.is_some()
+                && revoked
+                    .successions()
+                    .any(|link| link.node == *node && link.serial == limit_serial(shared, *node));
+            let limit = if is_lifted {
+                Arc::new(Revocation { role: Some(Role::Admin), ..Revocation::clone(limit) })
+            } else {
+                Arc::clone(limit)
+            };
+            revoked.insert(*node, limit);
+        }
+
+        // Departures sort after all revocations. A node that leaves remains a member in its own
+        // view until it has founded its next cluster.
+        if let (SharedKey::Left(node, admission), SharedValue::Left(departure)) = (key, value)
+            && *admission == revoked.admission(*node)
+            && me != Some(*node)
+        {
+            revoked.insert_departure(*node, Arc::clone(departure));
+        }
+    }
+
+    revoked
 }
 
 /// Returns the certificates of the successors that the user of `node` has confirmed, oldest first.
 pub(crate) fn successors_of(shared: &SharedValues, node: NodeId) -> &[Certificate] {
     match shared.get(&SharedKey::Successors(node)) {
         Some(SharedValue::Successors(certificates)) => certificates.as_slice(),
-        Some(_) | None => &[],
+        _ => &[],
     }
 }
 
-/// Returns the serial number of a succession that lifts the present limit on `node`, and no later
-/// one; 0 if there is no limit.
+/// Returns the serial number that a succession needs in order to lift the present limit on `node`;
+/// 0 if there is no limit.
 pub(crate) fn limit_serial(shared: &SharedValues, node: NodeId) -> u64 {
     let key = SharedKey::Revoked(node);
-    shared.stamp(&key).zip(shared.get(&key)).map_or(0, |(stamp, value)| {
-        let id = write_id(&key, stamp, value);
-        id.iter().take(8).fold(0, |serial, byte| (serial << 8) | u64::from(*byte))
-    })
+    let (Some(stamp), Some(value)) = (shared.stamp(&key), shared.get(&key)) else { return 0 };
+
+    // The number is the first eight bytes of the limit's id, so it fits no later limit.
+    let id = write_id(&key, stamp, value);
+    id.iter().take(8).fold(0, |serial, byte| (serial << 8) | u64::from(*byte))
 }
 
-/// Returns `false` for a value that its readers would recognize under a key that requires less.
+/// Returns `false` for a value that is under the wrong key. Its readers might still recognize it
+/// there, although that key requires a lower role.
 fn is_under_own_key(key: &SharedKey, value: &SharedValue) -> bool {
-    if let SharedValue::Spec(spec) = value {
-        return matches!(key, SharedKey::Spec(name) if *name == spec.name);
+    match value {
+        SharedValue::Spec(spec) => matches!(key, SharedKey::Spec(name) if *name == spec.name),
+        SharedValue::SpecVersion(version) => {
+            matches!(key, SharedKey::SpecVersion(name, _) if *name == version.spec.name)
+        }
+        // Under their own keys, these values are handled by `Roster::permits`.
+        SharedValue::Member(_) | SharedValue::Left(_) => false,
+        _ => true,
     }
-    if let SharedValue::SpecVersion(version) = value {
-        return matches!(key, SharedKey::SpecVersion(name, _) if *name == version.spec.name);
-    }
-    !matches!(value, SharedValue::Member(_) | SharedValue::Left(_))
 }
 
 /// Returns the least role with which `node` may write `value` under `key`; `None` if no role
 /// suffices.
 fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<Role> {
-    Some(match key {
+    let role = match key {
         // Certificates and departures are their own proof: see `Roster::permits`.
         SharedKey::Member(_) | SharedKey::Left(..) => return None,
+
         SharedKey::Revoked(subject) if *subject == node => return None,
-        // An invite in the name of another admin would outlast the role of its writer.
-        SharedKey::Invite(_) if matches!(value, SharedValue::Invite(invite) if invite.creator != node) =>
-        {
-            return None;
-        }
-        SharedKey::Revoked(_) | SharedKey::Generation | SharedKey::Invite(_) => Role::Admin,
+        SharedKey::Revoked(_) | SharedKey::Generation => Role::Admin,
+        SharedKey::Invite(_) => match value {
+            // An invite in the name of another admin would outlast the role of its writer.
+            SharedValue::Invite(invite) if invite.creator != node => return None,
+            _ => Role::Admin,
+        },
         // Devices install the certificate of the authority, and then believe all that it signs.
         SharedKey::TlsAuthority | SharedKey::TlsKeyHolder(..) => Role::Admin,
+
         // Only an admin writes a secret, or chooses its readers, in the name of another owner.
-        SharedKey::Secret(_) if matches!(value, SharedValue::Secret(secret) if secret.owner != node) => {
-            Role::Admin
-        }
+        SharedKey::Secret(_) => match value {
+            SharedValue::Secret(secret) if secret.owner != node => Role::Admin,
+            _ => Role::Operator,
+        },
         SharedKey::SecretReaders(_, owner) if *owner != node => Role::Admin,
-        SharedKey::ModelKey(_) | SharedKey::ModelBudget(_) => {
-            let SharedValue::ModelKey(record) = value else { return Some(Role::Operator) };
-            record.required_role(node)
-        }
-        SharedKey::Edit(_, editor) => (*editor == node).then_some(Role::Operator)?,
-        SharedKey::ModelKeyUsage(subject) => (*subject == node).then_some(Role::Worker)?,
+        SharedKey::ModelKey(_) | SharedKey::ModelBudget(_) => match value {
+            SharedValue::ModelKey(record) => record.required_role(node),
+            _ => Role::Operator,
+        },
+
         SharedKey::Spec(_)
         | SharedKey::SpecVersion(..)
         | SharedKey::Update(_)
@@ -237,12 +279,12 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         | SharedKey::Namespace(_)
         | SharedKey::Cleanup(_)
         | SharedKey::Dismissal(..)
-        | SharedKey::Secret(_)
         | SharedKey::SecretReaders(..)
         | SharedKey::WrappedKey(..)
         | SharedKey::Freeze
         | SharedKey::Discarded(_)
         | SharedKey::Rebalance => Role::Operator,
+
         // Every member reports the problems of its own computer.
         SharedKey::Alert(rule, subject)
             if subject.node() == Some(node) && *rule != AlertRule::NodeLost =>
@@ -260,6 +302,13 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         | SharedKey::UpdateFailure(_)
         | SharedKey::ProvenHost(_)
         | SharedKey::StoppedServices(_) => Role::Worker,
+
+        // These keys name the only node that may write them.
+        SharedKey::Edit(_, editor) if *editor == node => Role::Operator,
+        SharedKey::ModelKeyUsage(subject) if *subject == node => Role::Worker,
+        SharedKey::Tally(_, writer) | SharedKey::Variable(_, writer) if writer.node == node => {
+            Role::Worker
+        }
         SharedKey::NodeName(subject)
         | SharedKey::LanAddresses(subject)
         | SharedKey::Portable(subject)
@@ -268,16 +317,18 @@ fn required_role(node: NodeId, key: &SharedKey, value: &SharedValue) -> Option<R
         {
             Role::Observer
         }
-        SharedKey::NodeName(_)
+        SharedKey::Edit(..)
+        | SharedKey::ModelKeyUsage(_)
+        | SharedKey::Tally(..)
+        | SharedKey::Variable(..)
+        | SharedKey::NodeName(_)
         | SharedKey::LanAddresses(_)
         | SharedKey::Portable(_)
-        | SharedKey::Successors(_) => {
-            return None;
-        }
-        // Unknown key: the nodes that support the key check the role.
+        | SharedKey::Successors(_) => return None,
+
+        // The key is from a later version, and the nodes that know it check the role.
         SharedKey::Later(_) => Role::Worker,
-        SharedKey::Tally(_, writer) | SharedKey::Variable(_, writer) => {
-            (writer.node == node).then_some(Role::Worker)?
-        }
-    })
+    };
+
+    Some(role)
 }

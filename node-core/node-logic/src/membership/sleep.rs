@@ -1,4 +1,9 @@
 //! Sleep of the machine, and synchronization after a resume.
+//!
+//! A node that wakes up has missed all heartbeats, and its agents may run elsewhere by now. It
+//! therefore enters a *grace period*, in which it accuses no member and starts no agent (invariant
+//! M5 of `membership`). A sleep is either announced by the operating system, or detected afterwards
+//! from the clocks. A pause that is too short to be a sleep is a *stall*.
 
 use std::time::Duration;
 
@@ -86,15 +91,16 @@ impl Membership {
     pub fn begin_step(&mut self, now: Now, out: &mut Outbox) {
         let timer_delay = now.at.since(self.check_at);
         let monotonic_elapsed = now.at.since(self.last_step.at);
-        let wall_elapsed = Duration::from_millis(now.wall.0.saturating_sub(self.last_step.wall.0));
+        let wall_elapsed = now.wall.since(self.last_step.wall);
+        let wall_jump = wall_elapsed.saturating_sub(monotonic_elapsed);
         self.last_step = now;
+
         // After an announced sleep any pause counts as the sleep.
         let sleep_threshold = if self.is_asleep() { STALL_THRESHOLD } else { Self::MIN_SLEEP };
-        if timer_delay >= sleep_threshold
-            || wall_elapsed.saturating_sub(monotonic_elapsed) >= sleep_threshold
-        {
+        if timer_delay >= sleep_threshold || wall_jump >= sleep_threshold {
             self.resume(now, out);
         } else if timer_delay > STALL_THRESHOLD {
+            // No heartbeat could be handled during the stall, so it does not count as silence (M3).
             self.health.on_timer(now.at, timer_delay);
             self.check_at = now.at;
             for peer in self.peers.values_mut() {
@@ -107,6 +113,7 @@ impl Membership {
     /// Announces the imminent sleep of the machine to every member and stops sending.
     pub fn suspend(&mut self, now: Now, out: &mut Outbox) {
         self.sleep_state = SleepState::Asleep { since: now.at };
+
         let incarnation = self.stamp.incarnation;
         for node in self.connected() {
             send(node, DetectorMessage::Sleep { incarnation, seq: self.seq }, out);
@@ -124,6 +131,7 @@ impl Membership {
     fn resume(&mut self, now: Now, out: &mut Outbox) {
         self.check_at = now.at;
         self.interrupt_witness(now);
+
         for peer in self.peers.values_mut() {
             peer.exclude(now.at, Duration::MAX);
             peer.refused = None;
@@ -131,8 +139,10 @@ impl Membership {
             peer.accusers.clear();
             peer.dial_at = now.at;
         }
+
         out.internal_event(InternalEvent::Stalled);
         if self.peers.is_empty() {
+            // Without other members, nothing can have changed during the sleep.
             self.sleep_state = SleepState::Awake;
         } else {
             self.sleep_state = SleepState::Resuming { since: now.at, synced: false };
@@ -153,14 +163,15 @@ impl Membership {
             SleepState::Asleep { since } if now.at.since(since) >= Self::SLEEP_NOTICE_TTL => {
                 self.resume(now, out);
             }
-            SleepState::Resuming { since, synced }
-                if now.at.since(since) >= Self::MAX_GRACE
-                    || (synced && now.at.since(since) >= Self::GRACE) =>
-            {
-                self.sleep_state = SleepState::Awake;
-                out.internal_event(InternalEvent::Awake);
+            SleepState::Resuming { since, synced } => {
+                let elapsed = now.at.since(since);
+                let is_over = elapsed >= Self::MAX_GRACE || (synced && elapsed >= Self::GRACE);
+                if is_over {
+                    self.sleep_state = SleepState::Awake;
+                    out.internal_event(InternalEvent::Awake);
+                }
             }
-            SleepState::Awake | SleepState::Asleep { .. } | SleepState::Resuming { .. } => {}
+            SleepState::Awake | SleepState::Asleep { .. } => {}
         }
     }
 

@@ -39,9 +39,15 @@ pub fn timeout(confirmations: usize, witnesses: usize) -> Duration {
     if confirmations >= required {
         return SILENCE_TIMEOUT;
     }
-    let to_f64 = |number: usize| u32::try_from(number).map_or(f64::MAX, f64::from);
-    let certainty = to_f64(confirmations + 1).ln() / to_f64(required + 1).ln();
-    UNCONFIRMED_SILENCE_TIMEOUT - (UNCONFIRMED_SILENCE_TIMEOUT - SILENCE_TIMEOUT).mul_f64(certainty)
+
+    let certainty = ln(confirmations + 1) / ln(required + 1);
+    let max_reduction = UNCONFIRMED_SILENCE_TIMEOUT - SILENCE_TIMEOUT;
+    UNCONFIRMED_SILENCE_TIMEOUT - max_reduction.mul_f64(certainty)
+}
+
+/// Returns the natural logarithm of a count.
+fn ln(count: usize) -> f64 {
+    u32::try_from(count).map_or(f64::MAX, f64::from).ln()
 }
 
 impl Membership {
@@ -53,6 +59,7 @@ impl Membership {
         if peer.connected {
             send(target, accusation, out);
         }
+
         let recipients = if is_first {
             self.present_peers_except(target)
         } else {
@@ -76,13 +83,15 @@ impl Membership {
             self.refute(from, stamp, out);
             return;
         }
+
         let Some(peer) = self.peers.get_mut(&target) else { return };
         if !peer.state.is_present() || stamp.incarnation != peer.stamp.incarnation {
             return;
         }
+
         if stamp < peer.stamp {
-            let stamp = peer.stamp;
-            send(from, DetectorMessage::Refutation { target, stamp }, out);
+            // The suspect has refuted this already, but the accuser has missed the refutation.
+            send(from, DetectorMessage::Refutation { target, stamp: peer.stamp }, out);
         } else {
             peer.accusers.insert(from);
         }
@@ -94,11 +103,13 @@ impl Membership {
         if stamp.incarnation != self.stamp.incarnation || self.leaving || self.is_asleep() {
             return;
         }
+
         let target = self.me;
         if stamp < self.stamp {
             send(from, DetectorMessage::Refutation { target, stamp: self.stamp }, out);
             return;
         }
+
         self.stamp.refuted = stamp.refuted.saturating_add(1);
         let refutation = DetectorMessage::Refutation { target, stamp: self.stamp };
         for node in self.connected() {
@@ -115,19 +126,24 @@ impl Membership {
         out: &mut Outbox,
     ) {
         let Some(peer) = self.peers.get_mut(&target) else { return };
+
         // A refutation with a new incarnation is ignored: an incarnation counts only after its
         // first heartbeat has arrived here.
         let same_incarnation = stamp.incarnation == peer.stamp.incarnation;
         if !same_incarnation || stamp <= peer.stamp || !peer.state.is_present() {
             return;
         }
+
         peer.stamp = stamp;
         peer.remote_heartbeat = Some(now.at);
         let accusers = std::mem::take(&mut peer.accusers);
         peer.clear_suspicion();
+
         if peer.state == PeerState::Suspect {
             self.set_state(now, target, PeerChange::Alive, out);
         }
+
+        // The accusers may be unable to hear the suspect directly.
         for node in accusers {
             send(node, DetectorMessage::Refutation { target, stamp }, out);
         }

@@ -1,11 +1,11 @@
 //! Publication of this node's view of its peers.
+//!
+//! Each node judges liveness by itself, so members can disagree, as in a partial partition. A node
+//! publishes the peers that it does not consider alive, so that people can see who reaches whom.
 
 use std::{sync::Arc, time::Duration};
 
-use covey_types::{
-    ids::NodeId,
-    time::{Instant, Now},
-};
+use covey_types::time::{Instant, Now};
 
 use crate::{
     membership::Membership,
@@ -28,11 +28,11 @@ impl Membership {
     /// time to connect.
     #[must_use]
     pub fn views(&self, now: Now) -> MemberViews {
-        let view_unless_alive = |node: &NodeId| {
-            let state = self.reported(now, *node);
-            (!matches!(state, PeerState::Alive | PeerState::Unseen)).then_some((*node, state))
-        };
-        self.peers.keys().filter_map(view_unless_alive).collect()
+        self.peers
+            .keys()
+            .map(|&node| (node, self.reported(now, node)))
+            .filter(|(_, state)| !matches!(state, PeerState::Alive | PeerState::Unseen))
+            .collect()
     }
 
     /// Publishes the views of this node, if changed.
@@ -40,11 +40,15 @@ impl Membership {
         if now.at.since(self.published.at) < Self::MIN_SEND_INTERVAL || !self.may_accuse() {
             return;
         }
+
         let views = self.views(now);
         if views == self.published.views {
             return;
         }
-        let value = (!views.is_empty()).then(|| NodeRecord::Views(Arc::new(views.clone())));
+
+        // A node that misses no peer has no record at all.
+        let value =
+            if views.is_empty() { None } else { Some(NodeRecord::Views(Arc::new(views.clone()))) };
         self.published = PublishedViews { views, at: now.at };
         out.publish_record(NodeRecordKey::Views, value);
     }

@@ -1,7 +1,11 @@
 //! Witness of this node: evidence that the node itself was in its network.
 //!
-//! After the ping resource of Pacemaker: a node that reaches neither a member nor its router is more
-//! likely cut off than the last survivor.
+//! A silent member may have failed, or this node may have lost its own network. To tell the two
+//! apart, the node regularly probes a *witness*: its router or, if the router never answers, the
+//! state of its link. `loss` consults the results before a takeover.
+//!
+//! The idea is Pacemaker's ping resource: a node that reaches neither a member nor its router is
+//! more likely cut off than the last survivor.
 
 use std::time::Duration;
 
@@ -76,23 +80,25 @@ impl WitnessLog {
             ProbeRate::Idle if self.failing_since.is_none() => Self::MIN_GAP,
             ProbeRate::Idle | ProbeRate::Urgent => Self::URGENT_INTERVAL,
         };
-        let is_due =
-            !self.is_pending && self.sent_at.is_none_or(|sent_at| now.since(sent_at) >= interval);
-        if is_due {
-            self.sent_at = Some(now);
-            self.is_pending = true;
+        let is_too_early = self.sent_at.is_some_and(|sent_at| now.since(sent_at) < interval);
+        if self.is_pending || is_too_early {
+            return false;
         }
-        is_due
+
+        self.sent_at = Some(now);
+        self.is_pending = true;
+        true
     }
 
     /// Records the result of the pending probe.
     pub(super) fn on_probed(&mut self, now: Instant, uplink: Uplink) {
         self.is_pending = false;
         let sent_at = self.sent_at.unwrap_or(now);
-        let is_known = |router| self.router.is_some_and(|witness| witness.may_be(router));
-        let (kind, router) = match uplink {
+
+        let (kind, mut router) = match uplink {
             Uplink::Replied(router) => (Witness::Router, Some(router)),
-            Uplink::Silent(router) if !is_known(router) => (Witness::Link, None),
+            // Silence counts as a failure only from a router that has answered before.
+            Uplink::Silent(router) if !self.is_witness(router) => (Witness::Link, None),
             Uplink::Link => (Witness::Link, None),
             Uplink::DirectCable | Uplink::OwnHost => (Witness::None, None),
             Uplink::Silent(_) | Uplink::Down => {
@@ -101,7 +107,9 @@ impl WitnessLog {
                 return;
             }
         };
-        let is_same = kind == self.kind && router.is_none_or(is_known);
+
+        // A new witness says nothing about the time before this probe.
+        let is_same = kind == self.kind && router.is_none_or(|router| self.is_witness(router));
         if !is_same {
             self.interrupt(sent_at);
         } else if self.lost_since(now).is_some() {
@@ -109,11 +117,24 @@ impl WitnessLog {
             // have been heard in between.
             self.interrupt(self.failed_at);
         }
-        let known_mac = self.router.filter(|_| is_same).and_then(|witness| witness.mac);
-        self.router = router.map(|router| Router { mac: router.mac.or(known_mac), ..router });
+
+        // A result without the router's MAC address does not erase the known address.
+        if is_same
+            && let Some(router) = &mut router
+            && let Some(known) = self.router
+        {
+            router.mac = router.mac.or(known.mac);
+        }
+
+        self.router = router;
         self.kind = kind;
         self.confirmed_at = sent_at;
         self.failing_since = None;
+    }
+
+    /// Whether `router` may be the router that serves as the witness.
+    fn is_witness(&self, router: Router) -> bool {
+        self.router.is_some_and(|witness| witness.may_be(router))
     }
 
     /// Records that this node has observed nothing until `end`.
@@ -132,7 +153,8 @@ impl WitnessLog {
         self.failing_since.filter(|since| now.since(*since) >= Self::MIN_GAP)
     }
 
-    /// Returns `true` if this node has been awake and in its network from before `start` until `now`.
+    /// Returns `true` if this node has been awake and in its network from before `start` until
+    /// `now`.
     pub(super) fn is_unbroken(&self, start: Instant, now: Instant) -> bool {
         self.interrupted_until < start && self.lost_since(now).is_none()
     }

@@ -1,4 +1,8 @@
 //! Messages of the failure detector.
+//!
+//! Members send each other heartbeats. A node that misses those of a peer first probes the peer
+//! through other members, and then accuses it; a peer that is alive refutes the accusation. An
+//! *incarnation* identifies one run of a node. The `membership` module handles these messages.
 
 use covey_types::ids::{Incarnation, NodeId};
 use serde::{Deserialize, Serialize};
@@ -6,14 +10,14 @@ use serde::{Deserialize, Serialize};
 /// Message of the failure detector.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum DetectorMessage {
-    /// Heartbeat.
+    /// Periodic sign of life, sent to every connected member.
     Heartbeat {
         stamp: LivenessStamp,
         seq: u64,
         /// `true` while the sender synchronizes after a resume from sleep.
         resuming: bool,
     },
-    /// Echo of a heartbeat.
+    /// Echo of the heartbeat `seq`, by which its sender measures the round trip.
     Echo { seq: u64 },
     /// Indirect probe: requests the reachability of `target`.
     Probe {

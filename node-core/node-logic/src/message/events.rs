@@ -17,6 +17,7 @@ pub enum EventSync {
 /// Requested events of one origin: in order, without gaps, in whole batches.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct EventBatch {
+    /// Node that created and numbered the events.
     pub origin: NodeId,
     /// Range of events that the sender holds. The sender has dropped all earlier events; those in
     /// the range that follow `events` need another request.

@@ -1,4 +1,8 @@
 //! Messages of gossip and anti-entropy.
+//!
+//! Gossip pushes changes to all members; anti-entropy compares the data of two members to repair
+//! what gossip has lost. Both carry *shards*, the versioned records that one node (their *origin*)
+//! writes about itself, and *shared values*, of which the write with the latest *stamp* wins.
 
 use covey_types::{
     hlc::Stamp,
@@ -142,14 +146,10 @@ impl StateOutline {
     /// Returns the groups that differ from `other`.
     #[must_use]
     pub fn differing_groups(&self, other: &Self) -> Vec<u8> {
-        let lacks = |outline: &Self, group: &(u8, u64)| !outline.groups.contains(group);
-        let mut groups: Vec<u8> = self
-            .groups
-            .iter()
-            .filter(|group| lacks(other, group))
-            .chain(other.groups.iter().filter(|group| lacks(self, group)))
-            .map(|(group, _)| *group)
-            .collect();
+        let only_here = self.groups.iter().filter(|entry| !other.groups.contains(entry));
+        let only_there = other.groups.iter().filter(|entry| !self.groups.contains(entry));
+
+        let mut groups: Vec<u8> = only_here.chain(only_there).map(|(group, _)| *group).collect();
         groups.sort_unstable();
         groups.dedup();
         groups

@@ -1,4 +1,9 @@
-//! Messages of the lobby; every response belongs to one request.
+//! Messages of the *lobby*, the network that any node on the LAN may enter to join a cluster.
+//!
+//! The *joiner* asks a member, the *host*, for a certificate. Either both exchange nonces, from
+//! which they derive a code for their users to compare, or the joiner proves that it knows an
+//! invite. The certificate then opens the *fabric*, the network of the members. Every response
+//! belongs to one request; the `pairing` module handles both.
 
 use covey_types::{
     certificate::Certificate,
@@ -8,6 +13,11 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 
 use crate::records::InviteId;
+
+/// Maximum number of addresses that are accepted for one node.
+const MAX_ADDRESSES: usize = 16;
+/// Maximum length of an accepted address, in bytes.
+const MAX_ADDRESS_LEN: usize = 256;
 
 /// Description of a node, available to any node in the lobby.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -130,7 +140,7 @@ impl Referral {
     #[must_use]
     pub fn new(node: NodeId, addresses: &[String]) -> Option<Self> {
         let addresses = sanitize_addresses(addresses.to_vec());
-        (!addresses.is_empty()).then_some(Self { node, addresses })
+        if addresses.is_empty() { None } else { Some(Self { node, addresses }) }
     }
 }
 
@@ -226,7 +236,11 @@ pub enum DiscoveryMethod {
     Referred,
 }
 
-/// Returns the accepted addresses of a node: at most 16, of at most 256 bytes each.
+/// Drops overlong and surplus addresses from those that a node has sent.
 pub(crate) fn sanitize_addresses(addresses: Vec<String>) -> Vec<String> {
-    addresses.into_iter().filter(|address| address.len() <= 256).take(16).collect()
+    addresses
+        .into_iter()
+        .filter(|address| address.len() <= MAX_ADDRESS_LEN)
+        .take(MAX_ADDRESSES)
+        .collect()
 }

@@ -1,4 +1,8 @@
 //! Messages of agent migration.
+//!
+//! In a *hand-off*, the source sends `Offer`, and the target answers with `Accept` and later
+//! `Ready`. The agent's state then travels in chunks, and the target ends with `Done`. The same
+//! chunks carry the states that `StoreSnapshot`, `Fetch` and `Merge` refer to.
 
 use covey_types::{
     agent::AgentState,

@@ -1,4 +1,4 @@
-//! Range of held events of one origin.
+//! Range of the events that a node holds of one *origin*, the node that numbered them.
 
 use serde::{Deserialize, Serialize};
 

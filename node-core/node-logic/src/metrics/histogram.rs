@@ -1,12 +1,13 @@
 //! Mergeable histogram with a bounded error of its percentiles.
 //!
-//! Log-linear as in Gil Tene's `HdrHistogram`: each doubling has 64 buckets of equal width, so a
-//! bucket is at most 1/64 of its lower edge wide, and the midpoint differs by at most 1/128 (0.79
-//! %) from any value in the bucket. Integer arithmetic gives equal results on all machines; the
-//! sparse representation suits an agent whose calls of a minute fill few of the 2,368 buckets.
-//! `hdrhistogram` stores every bucket of its range, and `DDSketch` (Masson, Rim, Lee, VLDB 2019)
-//! takes logarithms of floats: neither suits values that are merged on other machines and stored
-//! for a day per agent.
+//! The buckets are log-linear, as in Gil Tene's `HdrHistogram`: each doubling has 64 buckets of
+//! equal width. A bucket is thus at most 1/64 of its lower edge wide, and its midpoint differs by
+//! at most 1/128 (0.79 %) from any value in it.
+//!
+//! Histograms are merged on other machines, so they use only integer arithmetic, whereas `DDSketch`
+//! (Masson, Rim, Lee, VLDB 2019) takes logarithms of floats. They are also stored for a day per
+//! agent, so they keep only the few of the 2,368 buckets that are used, whereas `hdrhistogram`
+//! stores every bucket of its range.
 
 use std::collections::BTreeMap;
 
@@ -16,6 +17,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "PackedBucket", into = "PackedBucket")]
 pub struct Histogram {
+    /// Number of values in each bucket that is not empty.
     counts: BTreeMap<u16, u64>,
     sum: u64,
 }
@@ -29,6 +31,8 @@ const SUB_BUCKETS: u64 = 1 << PRECISION_BITS;
 #[must_use]
 pub fn bucket_of(value: u64) -> u16 {
     let value = value.min(Histogram::MAX);
+
+    // The shift selects the doubling, and the bits that remain select the bucket within it.
     let shift = value.max(1).ilog2().saturating_sub(PRECISION_BITS);
     let bucket = u64::from(shift) * SUB_BUCKETS + (value >> shift);
     u16::try_from(bucket).unwrap_or(u16::MAX)
@@ -38,7 +42,10 @@ pub fn bucket_of(value: u64) -> u16 {
 fn bucket_range(bucket: u16) -> (u64, u64) {
     let bucket = u64::from(bucket);
     let shift = (bucket / SUB_BUCKETS).saturating_sub(1);
-    ((bucket - shift * SUB_BUCKETS) << shift, 1 << shift)
+
+    let lowest = (bucket - shift * SUB_BUCKETS) << shift;
+    let width = 1 << shift;
+    (lowest, width)
 }
 
 impl Histogram {
@@ -97,26 +104,34 @@ impl Histogram {
     pub fn quantile(&self, parts: u32) -> Option<u64> {
         let count = u128::from(self.count());
         let rank = (count * u128::from(parts.min(10_000))).div_ceil(10_000).max(1);
+
         let mut cumulative_count = 0_u128;
         for (bucket, bucket_count) in &self.counts {
             cumulative_count += u128::from(*bucket_count);
             if cumulative_count >= rank {
+                // The midpoint of the bucket keeps the error smallest.
                 let (lowest, width) = bucket_range(*bucket);
                 return Some(lowest + (width - 1) / 2);
             }
         }
+
         None
     }
 
     /// Returns the number of values up to `limit`; a bucket that contains `limit` counts as above.
     #[must_use]
     pub fn at_most(&self, limit: u64) -> u64 {
-        let is_below = |(bucket, _): &(&u16, &u64)| {
-            let (lowest, width) = bucket_range(**bucket);
-            lowest + (width - 1) <= limit
-        };
-        let counts = self.counts.iter().take_while(is_below);
-        counts.fold(0, |total, (_, count)| total.saturating_add(*count))
+        let mut total = 0_u64;
+        for (&bucket, &count) in &self.counts {
+            let (lowest, width) = bucket_range(bucket);
+            let highest = lowest + (width - 1);
+            if highest > limit {
+                break;
+            }
+            total = total.saturating_add(count);
+        }
+
+        total
     }
 }
 
@@ -130,12 +145,15 @@ struct PackedBucket {
 
 impl From<Histogram> for PackedBucket {
     fn from(histogram: Histogram) -> Self {
+        let mut counts = Vec::with_capacity(histogram.counts.len());
         let mut previous_bucket = 0;
-        let to_delta = |(bucket, count): (u16, u64)| {
-            let gap = bucket - std::mem::replace(&mut previous_bucket, bucket);
-            (gap, count)
-        };
-        Self { counts: histogram.counts.into_iter().map(to_delta).collect(), sum: histogram.sum }
+
+        for (bucket, count) in histogram.counts {
+            counts.push((bucket - previous_bucket, count));
+            previous_bucket = bucket;
+        }
+
+        Self { counts, sum: histogram.sum }
     }
 }
 
@@ -145,6 +163,7 @@ impl TryFrom<PackedBucket> for Histogram {
     fn try_from(packed: PackedBucket) -> Result<Self, Self::Error> {
         let mut counts = BTreeMap::new();
         let mut bucket = 0_u16;
+
         for (index, (gap, count)) in packed.counts.into_iter().enumerate() {
             bucket = bucket.checked_add(gap).ok_or(HistogramError)?;
             let is_ordered = index == 0 || gap > 0;
@@ -153,6 +172,7 @@ impl TryFrom<PackedBucket> for Histogram {
             }
             counts.insert(bucket, count);
         }
+
         Ok(Self { counts, sum: packed.sum })
     }
 }

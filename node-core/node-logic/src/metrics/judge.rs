@@ -1,9 +1,10 @@
 //! Detection of breaches on a node and its agents.
+//!
+//! Once a second, the node's measurements are turned into *readings*: one value for each alert rule
+//! and subject. A *watch* follows each reading over time, and a *breach* lasts for as long as its
+//! watch is raised. The `problems` module turns breaches into problems that people see.
 
-use std::{
-    collections::{BTreeMap, VecDeque},
-    time::Duration,
-};
+use std::collections::{BTreeMap, VecDeque};
 
 use covey_cluster_logic::settings::Values;
 use covey_types::{
@@ -27,7 +28,7 @@ pub struct Vitals {
     /// Lead of the clocks of other members, in milliseconds.
     pub clock_offset: Option<f32>,
     pub agents: Vec<AgentVitals>,
-    /// Current values for user-defined rules and of failed requests, each with its rule and subject.
+    /// Readings of user-defined rules and of failed requests, as rule, subject and value.
     pub readings: Vec<(AlertRule, Subject, Option<f32>)>,
 }
 
@@ -47,19 +48,43 @@ pub struct AgentVitals {
 #[derive(Clone, Debug)]
 pub struct AlertEvaluator {
     me: NodeId,
-    watches: BTreeMap<(AlertRule, Subject), (Watch, Option<Breach>)>,
+    watches: BTreeMap<WatchKey, WatchState>,
     agents: BTreeMap<Name, AgentHistory>,
+}
+
+/// Rule, and the node or agent to which it is applied.
+type WatchKey = (AlertRule, Subject);
+
+/// Watch of one reading, with its breach while it is raised.
+#[derive(Clone, Debug, Default)]
+struct WatchState {
+    watch: Watch,
+    breach: Option<Breach>,
+}
+
+/// Values of one second; `None` where the measurement failed.
+#[derive(Default)]
+struct Readings {
+    by_key: BTreeMap<WatchKey, Option<f32>>,
 }
 
 /// Recent history of an agent.
 #[derive(Clone, Debug, Default)]
 struct AgentHistory {
-    /// Cumulative numbers of all calls and of failed calls, sampled every second.
-    calls: VecDeque<(Instant, (u64, u64))>,
+    /// Call counters within the error window, sampled every second, oldest first.
+    calls: VecDeque<CallSample>,
     /// Times of unexpected exits.
     exits: VecDeque<Instant>,
     /// Cumulative number of unexpected exits at the previous sample.
-    ended: Option<u64>,
+    previous_crashes: Option<u64>,
+}
+
+/// Numbers of calls since the start of an instance.
+#[derive(Clone, Copy, Debug)]
+struct CallSample {
+    at: Instant,
+    total: u64,
+    failed: u64,
 }
 
 impl AlertEvaluator {
@@ -72,128 +97,144 @@ impl AlertEvaluator {
         Self { me, watches: BTreeMap::new(), agents: BTreeMap::new() }
     }
 
-    /// Returns the current breaches.
+    /// Evaluates the measurements of one second, and returns the current breaches.
     pub fn judge(&mut self, now: Now, vitals: &Vitals, values: &Values) -> Vec<Breach> {
-        let node = || Subject::Node(self.me);
-        let mut readings = vec![
-            (AlertRule::Cpu, node(), vitals.cpu),
-            (AlertRule::Memory, node(), vitals.memory),
-            (AlertRule::Disk, node(), vitals.disk),
-            (AlertRule::ClockSkew, node(), vitals.clock_offset.map(f32::abs)),
-        ];
+        let mut readings = Readings::default();
+
+        let node = Subject::Node(self.me);
+        readings.add(AlertRule::Cpu, &node, vitals.cpu);
+        readings.add(AlertRule::Memory, &node, vitals.memory);
+        readings.add(AlertRule::Disk, &node, vitals.disk);
+        readings.add(AlertRule::ClockSkew, &node, vitals.clock_offset.map(f32::abs));
+
         for agent in &vitals.agents {
             let history = self.agents.entry(agent.name.clone()).or_default();
             history.record(now.at, agent);
-            let subject = || Subject::Agent(agent.name.clone());
-            readings.push((AlertRule::Mailbox, subject(), percent(agent.mailbox)));
-            readings.push((AlertRule::Errors, subject(), history.error_percent()));
-            readings.push((AlertRule::Restarts, subject(), Some(history.exit_count())));
+
+            let subject = Subject::Agent(agent.name.clone());
+            let (waiting, capacity) = agent.mailbox;
+            readings.add(AlertRule::Mailbox, &subject, percent(waiting.into(), capacity.into()));
+            readings.add(AlertRule::Errors, &subject, history.error_percent());
+            readings.add(AlertRule::Restarts, &subject, Some(history.exit_count()));
         }
-        readings.extend_from_slice(&vitals.readings);
-        // An exited agent may restart, so its exits continue to count. Its other history is
-        // dropped.
-        self.agents.retain(|name, history| {
-            let is_measured = history.calls.back().is_some_and(|(at, _)| *at == now.at);
-            if !is_measured {
-                history.calls.clear();
-                history.expire_exits(now.at);
-                readings.push((
-                    AlertRule::Restarts,
-                    Subject::Agent(name.clone()),
-                    Some(history.exit_count()),
-                ));
-            }
-            is_measured || !history.exits.is_empty()
-        });
+
+        for (rule, subject, value) in &vitals.readings {
+            readings.add(*rule, subject, *value);
+        }
+
+        self.add_exited_agents(now.at, &mut readings);
         self.evaluate_all(now, readings, values)
     }
 
-    /// Passes each reading to its watch, and returns the current breaches.
-    fn evaluate_all(
-        &mut self,
-        now: Now,
-        readings: Vec<(AlertRule, Subject, Option<f32>)>,
-        values: &Values,
-    ) -> Vec<Breach> {
-        let mut readings = highest_readings(readings);
-        // A subject that is gone counts as not measured.
-        for key in self.watches.keys() {
-            readings.entry(key.clone()).or_insert(None);
-        }
-        for ((rule, subject), value) in readings {
-            let Some(thresholds) = AlertThresholds::of(rule, values) else {
-                self.watches.remove(&(rule, subject));
-                continue;
-            };
-            self.evaluate(now, (rule, subject), value, &thresholds);
-        }
-        self.watches.values().filter_map(|(_, breach)| breach.clone()).collect()
+    /// Adds the readings of the agents that were not measured this time. Such an agent may restart,
+    /// so its exits continue to count until they expire. Its other history is dropped.
+    fn add_exited_agents(&mut self, now: Instant, readings: &mut Readings) {
+        self.agents.retain(|name, history| {
+            let is_measured = history.calls.back().is_some_and(|sample| sample.at == now);
+            if is_measured {
+                return true;
+            }
+
+            history.calls.clear();
+            history.expire_exits(now);
+
+            let subject = Subject::Agent(name.clone());
+            readings.add(AlertRule::Restarts, &subject, Some(history.exit_count()));
+            !history.exits.is_empty()
+        });
     }
 
+    /// Passes each reading to its watch, and returns the current breaches.
+    fn evaluate_all(&mut self, now: Now, mut readings: Readings, values: &Values) -> Vec<Breach> {
+        // A subject that is gone counts as not measured.
+        for key in self.watches.keys() {
+            readings.by_key.entry(key.clone()).or_insert(None);
+        }
+
+        for ((rule, subject), value) in readings.by_key {
+            if let Some(thresholds) = AlertThresholds::of(rule, values) {
+                self.evaluate(now, (rule, subject), value, &thresholds);
+            } else {
+                // The settings disable this rule.
+                self.watches.remove(&(rule, subject));
+            }
+        }
+
+        self.watches.values().filter_map(|state| state.breach.clone()).collect()
+    }
+
+    /// Updates one watch. A breach keeps the time and the value with which it began.
     fn evaluate(
         &mut self,
         now: Now,
-        key: (AlertRule, Subject),
+        key: WatchKey,
         value: Option<f32>,
         thresholds: &AlertThresholds,
     ) {
-        let (mut watch, mut breach) = self.watches.remove(&key).unwrap_or_default();
-        let is_raised = watch.judge(now.at, value, thresholds);
-        let (rule, subject) = key.clone();
+        let mut state = self.watches.remove(&key).unwrap_or_default();
+
+        let is_raised = state.watch.judge(now.at, value, thresholds);
         if !is_raised {
-            breach = None;
-        } else if breach.is_none() {
-            let value = value.map_or(0, |value| rounded(value * f32::from(rule.scale_factor())));
-            breach = Some(Breach { rule, subject, since: now.wall, value });
+            state.breach = None;
+        } else if state.breach.is_none() {
+            let (rule, subject) = key.clone();
+            let scaled = value.map_or(0, |value| rounded(value * f32::from(rule.scale_factor())));
+            state.breach = Some(Breach { rule, subject, since: now.wall, value: scaled });
         }
+
         // An inactive watch without measurements is dropped.
         if is_raised || value.is_some() {
-            self.watches.insert(key, (watch, breach));
+            self.watches.insert(key, state);
         }
     }
 }
 
 impl AgentHistory {
+    /// Adds the measurements of one second, and drops those that have become too old.
     fn record(&mut self, at: Instant, agent: &AgentVitals) {
+        let (total, failed) = agent.calls;
+
         // A new instance counts from zero.
-        if self.calls.back().is_some_and(|(_, (calls, _))| *calls > agent.calls.0) {
+        if self.calls.back().is_some_and(|last| last.total > total) {
             self.calls.clear();
         }
-        self.calls.push_back((at, agent.calls));
-        while self.calls.front().is_some_and(|(from, _)| at.since(*from) > AlertRule::ERROR_WINDOW)
+
+        self.calls.push_back(CallSample { at, total, failed });
+        while let Some(oldest) = self.calls.front()
+            && at.since(oldest.at) > AlertRule::ERROR_WINDOW
         {
             self.calls.pop_front();
         }
-        let new_exits =
-            self.ended.map_or(0, |previous_total| agent.crashes.saturating_sub(previous_total));
-        self.ended = Some(agent.crashes);
-        let new_exits = usize::try_from(new_exits)
-            .unwrap_or(AlertEvaluator::MAX_EXITS)
-            .min(AlertEvaluator::MAX_EXITS);
-        self.exits.extend(std::iter::repeat_n(at, new_exits));
+
+        // Exits before the first sample have no known time, so they do not count.
+        if let Some(previous) = self.previous_crashes {
+            let new_exits =
+                usize::try_from(agent.crashes.saturating_sub(previous)).unwrap_or(usize::MAX);
+            self.exits.extend(std::iter::repeat_n(at, new_exits.min(AlertEvaluator::MAX_EXITS)));
+        }
+        self.previous_crashes = Some(agent.crashes);
         self.expire_exits(at);
     }
 
     /// Drops the exits that are older than the restart window, or exceed `MAX_EXITS`.
     fn expire_exits(&mut self, at: Instant) {
-        let is_expired = |exited_at: &Instant, window: Duration| at.since(*exited_at) > window;
-        while self.exits.len() > AlertEvaluator::MAX_EXITS
-            || self
-                .exits
-                .front()
-                .is_some_and(|exited_at| is_expired(exited_at, AlertRule::RESTART_WINDOW))
-        {
+        while let Some(&oldest) = self.exits.front() {
+            let is_expired = at.since(oldest) > AlertRule::RESTART_WINDOW;
+            if !is_expired && self.exits.len() <= AlertEvaluator::MAX_EXITS {
+                break;
+            }
             self.exits.pop_front();
         }
     }
 
     /// Returns the percentage of failed calls in the last minute; `None` for too few calls.
     fn error_percent(&self) -> Option<f32> {
-        let (_, first) = self.calls.front()?;
-        let (_, last) = self.calls.back()?;
-        let calls = last.0.saturating_sub(first.0);
-        let failed = last.1.saturating_sub(first.1);
-        if calls < AlertRule::MIN_CALLS { None } else { percent_u64(failed, calls) }
+        let first = self.calls.front()?;
+        let last = self.calls.back()?;
+
+        let calls = last.total.saturating_sub(first.total);
+        let failed = last.failed.saturating_sub(first.failed);
+        if calls < AlertRule::MIN_CALLS { None } else { percent(failed, calls) }
     }
 
     fn exit_count(&self) -> f32 {
@@ -201,26 +242,20 @@ impl AgentHistory {
     }
 }
 
-/// Returns the highest reading of each rule and subject. The messages and the requests of an agent
-/// each have a share of errors.
-fn highest_readings(
-    readings: Vec<(AlertRule, Subject, Option<f32>)>,
-) -> BTreeMap<(AlertRule, Subject), Option<f32>> {
-    let mut highest = BTreeMap::<(AlertRule, Subject), Option<f32>>::new();
-    for (rule, subject, value) in readings {
-        let reading = highest.entry((rule, subject)).or_default();
-        *reading = value.into_iter().chain(*reading).reduce(f32::max);
+impl Readings {
+    /// Adds a value. The highest value counts if a rule and subject have several, as with the error
+    /// rates of an agent's messages and of its requests.
+    fn add(&mut self, rule: AlertRule, subject: &Subject, value: Option<f32>) {
+        let highest = self.by_key.entry((rule, subject.clone())).or_default();
+        if let Some(value) = value {
+            *highest = Some(value.max(highest.unwrap_or(value)));
+        }
     }
-    highest
-}
-
-fn percent((part, total): (u32, u32)) -> Option<f32> {
-    percent_u64(part.into(), total.into())
 }
 
 #[expect(clippy::cast_precision_loss, reason = "a percentage needs no more than seven digits")]
-fn percent_u64(part: u64, total: u64) -> Option<f32> {
-    (total > 0).then(|| part as f32 / total as f32 * 100.0)
+fn percent(part: u64, total: u64) -> Option<f32> {
+    if total == 0 { None } else { Some(part as f32 / total as f32 * 100.0) }
 }
 
 #[expect(clippy::cast_possible_truncation, reason = "values are displayed in whole units")]

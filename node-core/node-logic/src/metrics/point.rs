@@ -4,7 +4,8 @@ use serde::{Deserialize, Serialize};
 
 /// Summary of the values of a time span, one value per measured second.
 ///
-/// Points merge in any order and grouping to the same result, so no figure depends on the step.
+/// Points merge in any order and grouping to the same result, so no figure depends on the
+/// resolution at which a series is read.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(from = "PackedPoint", into = "PackedPoint")]
 pub struct Point {
@@ -46,8 +47,10 @@ impl Point {
     /// Merges the points of different seconds of the same span.
     #[must_use]
     pub fn merge(self, other: Self) -> Self {
+        // The higher maximum supplies the peak. Of two equal maxima, the earlier one does.
         let order = self.max.total_cmp(&other.max).then(other.peak_after_s.cmp(&self.peak_after_s));
         let higher = if order.is_ge() { self } else { other };
+
         Self {
             min: self.min.min(other.min),
             sum: self.sum + other.sum,
@@ -64,16 +67,26 @@ impl Point {
 }
 
 impl From<Point> for PackedPoint {
-    fn from(Point { min, max, sum, seconds, peak_after_s }: Point) -> Self {
-        let spread = (min.to_bits() != max.to_bits()).then_some((min, sum));
-        Self { seconds, peak_after_s, max: (max.to_bits() != 0).then_some(max), spread }
+    fn from(point: Point) -> Self {
+        let Point { min, max, sum, seconds, peak_after_s } = point;
+        let is_zero = max.to_bits() == 0;
+        let is_constant = min.to_bits() == max.to_bits();
+
+        Self {
+            seconds,
+            peak_after_s,
+            max: if is_zero { None } else { Some(max) },
+            spread: if is_constant { None } else { Some((min, sum)) },
+        }
     }
 }
 
 impl From<PackedPoint> for Point {
-    fn from(PackedPoint { seconds, peak_after_s, max, spread }: PackedPoint) -> Self {
+    fn from(packed: PackedPoint) -> Self {
+        let PackedPoint { seconds, peak_after_s, max, spread } = packed;
         let max = max.unwrap_or(0.0);
         let (min, sum) = spread.unwrap_or((max, f64::from(max) * f64::from(seconds)));
+
         Self { min, max, sum, seconds, peak_after_s }
     }
 }

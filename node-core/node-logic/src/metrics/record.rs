@@ -1,4 +1,7 @@
 //! Summary of everything that a node measured in a time span.
+//!
+//! The recorder yields a record every ten seconds, which the node stores. Records of short spans
+//! add up to the record of a longer span, so the history can be read at any coarser resolution.
 
 use std::collections::BTreeMap;
 
@@ -18,7 +21,7 @@ pub enum MetricSource {
     Job(Name),
     /// Processes of one name that belong to no agent or job, with the metrics of agents.
     Program(String),
-    /// Disk besides that of the data folder, by its mount point.
+    /// Disk that does not hold the data folder, by its mount point.
     Disk(String),
 }
 
@@ -62,6 +65,7 @@ impl MetricRecord {
     /// Adds the record of a part of this span.
     pub fn add(&mut self, part: &Self) {
         self.cpus = self.cpus.max(part.cpus);
+
         let after_s = part.at.saturating_sub(self.at);
         for (source, summary) in &part.sources {
             self.sources.entry(source.clone()).or_default().add(summary, after_s);
@@ -82,6 +86,7 @@ impl SourceSummary {
             let point = point.after(after_s);
             self.points.entry(*metric).and_modify(|sum| *sum = sum.merge(point)).or_insert(point);
         }
+
         self.latency.merge(&part.latency);
     }
 
@@ -93,7 +98,9 @@ impl SourceSummary {
         match metric.kind() {
             MetricKind::Value => self.points.get(&metric).copied(),
             MetricKind::Quantile(parts) => {
-                self.latency.quantile(parts).map(|ns| Point::of(narrow(ns as f64 / 1e6)))
+                let nanos = self.latency.quantile(parts)?;
+                let millis = narrow(nanos as f64 / 1e6);
+                Some(Point::of(millis))
             }
         }
     }

@@ -1,11 +1,16 @@
 //! Series of one node: the last fifteen minutes by the second, and a record of each slice.
+//!
+//! The node passes its samples to the recorder about once a second. Whenever a *slice* of ten
+//! seconds is complete, the recorder returns its summary for the history on disk. If the sampling
+//! has *stalled*, the counts of the late sample are spread over the missed seconds, so that they do
+//! not look like a spike.
 
 use std::{
     collections::{BTreeMap, VecDeque},
     ops::Range,
 };
 
-use covey_cluster_logic::settings::{MetricRule, MetricRules};
+use covey_cluster_logic::settings::MetricRules;
 use covey_types::{
     NodeId,
     alert::{AlertRule, Subject},
@@ -37,6 +42,7 @@ pub struct Recorder {
     last: Option<u64>,
 }
 
+/// Series of one source.
 #[derive(Clone, Debug, Default)]
 struct RecordedSeries {
     values: BTreeMap<Metric, LiveSeries>,
@@ -76,8 +82,8 @@ impl Recorder {
     /// Records the measurements of a second, and returns the records of the completed slices.
     ///
     /// A second that is measured twice keeps its first values, and the counts of both samples. If
-    /// the clock was set back, the series restart. `elapsed_s` is the time since the previous samples
-    /// on the monotonic clock, which tells a stall from a step of the wall clock.
+    /// the clock was set back, the series restart. `elapsed_s` is the time since the previous
+    /// samples on the monotonic clock, which tells a stall from a step of the wall clock.
     pub fn record(
         &mut self,
         second: u64,
@@ -92,6 +98,8 @@ impl Recorder {
             self.first = second;
         }
 
+        // The samples cover the seconds from `began` on. If that is long after the previous
+        // samples, the old slice ends as it is, and the time in between stays unmeasured.
         let previous = self.last.unwrap_or(second);
         let began = (second + 1).saturating_sub(elapsed_s.clamp(1, Self::MAX_STALL_SECONDS));
         let is_continuous = began <= previous + Self::MAX_PAUSE_SECONDS;
@@ -101,31 +109,39 @@ impl Recorder {
         self.last = Some(second);
 
         let counted_from = if is_continuous { second.min(previous + 1) } else { began };
-        let slice = self.slice_of(second).start;
         for sample in samples {
-            let series = self.series.entry(sample.source).or_default();
-            for (metric, value) in sample.values {
-                let live = series.values.entry(metric).or_default();
-                if metric.is_rate() {
-                    live.spread(counted_from..second + 1, value);
-                } else {
-                    live.push(second, value);
-                }
-            }
-            if let Some(latency) = sample.latency {
-                series.record_latency(slice, &latency);
-            }
+            self.record_sample(sample, counted_from, second);
         }
 
-        let mut earlier = self.slice_of(if is_continuous { previous } else { began });
-        while earlier.end <= second {
-            completed.push(self.summarise(earlier.clone(), |_| true));
-            earlier = self.slice_of(earlier.end);
+        // After a stall, several slices may have become complete at once.
+        let mut slice = self.slice_of(if is_continuous { previous } else { began });
+        while slice.end <= second {
+            completed.push(self.summarise(slice.clone(), |_| true));
+            slice = self.slice_of(slice.end);
         }
 
         let oldest = self.oldest();
         self.series.retain(|_, series| series.drop_before(oldest));
         completed
+    }
+
+    /// Stores a sample taken at `second`, and spreads its counts back to the second `counted_from`.
+    fn record_sample(&mut self, sample: Sample, counted_from: u64, second: u64) {
+        let slice_start = self.slice_of(second).start;
+        let series = self.series.entry(sample.source).or_default();
+
+        for (metric, value) in sample.values {
+            let live = series.values.entry(metric).or_default();
+            if metric.is_rate() {
+                live.spread(counted_from..second + 1, value);
+            } else {
+                live.push(second, value);
+            }
+        }
+
+        if let Some(latency) = sample.latency {
+            series.record_latency(slice_start, &latency);
+        }
     }
 
     /// Records a mean for each of the last `seconds`, as far as they are in the open slice.
@@ -134,18 +150,23 @@ impl Recorder {
         let from = self.slice_of(last).start.max((last + 1).saturating_sub(seconds));
 
         let live = self.series.entry(source).or_default().values.entry(metric).or_default();
-        (from..=last).for_each(|second| live.push(second, mean));
+        for second in from..=last {
+            live.push(second, mean);
+        }
     }
 
     /// Empties the recorder, and returns the record of the open slice.
     pub fn finish(&mut self) -> Option<MetricRecord> {
-        std::mem::replace(self, Self::new(self.cpus)).open_slice(|_| true)
+        let record = self.open_slice(|_| true);
+        *self = Self::new(self.cpus);
+        record
     }
 
     /// Returns the seconds that are in memory, which start with a slice; `None` without samples.
     #[must_use]
     pub fn span(&self) -> Option<Range<u64>> {
-        Some(self.oldest()..self.last? + 1)
+        let last = self.last?;
+        Some(self.oldest()..last + 1)
     }
 
     /// Iterates over the sources with series.
@@ -159,12 +180,13 @@ impl Recorder {
     }
 
     /// Returns the present value of a metric; `None` unless the last second measured it.
-    /// Percentiles are those of the last minute.
+    /// Percentiles cover the last minute.
     #[must_use]
     pub fn latest(&self, source: &MetricSource, metric: Metric) -> Option<f32> {
         let series = self.series.get(source)?;
         let last = self.last?;
         let recent = |seconds: u64| (last + 1).saturating_sub(seconds)..last + 1;
+
         if metric.kind() != MetricKind::Value {
             let summary = series.summarise(&recent(Self::PERCENTILE_SECONDS));
             return summary.point(metric).map(Point::mean);
@@ -186,18 +208,31 @@ impl Recorder {
         me: NodeId,
         rules: &MetricRules,
     ) -> Vec<(AlertRule, Subject, Option<f32>)> {
-        let reading = |rule: &MetricRule, source: &MetricSource| {
-            let subject = source.subject(me).filter(|subject| rule.covers(subject))?;
-            Some((AlertRule::Own(rule.name), subject, self.latest(source, rule.metric()?)))
-        };
-        let pairs = rules.iter().flat_map(|rule| self.sources().map(move |source| (rule, source)));
-        pairs.filter_map(|(rule, source)| reading(rule, source)).collect()
+        let mut readings = Vec::new();
+        for rule in rules.iter() {
+            let Some(metric) = rule.metric() else { continue };
+
+            for source in self.sources() {
+                if let Some(subject) = source.subject(me)
+                    && rule.covers(&subject)
+                {
+                    readings.push((
+                        AlertRule::Own(rule.name),
+                        subject,
+                        self.latest(source, metric),
+                    ));
+                }
+            }
+        }
+
+        readings
     }
 
     /// Summarises the slice that is not complete yet; `None` before the first sample.
     #[must_use]
     pub fn open_slice(&self, is_selected: impl Fn(&MetricSource) -> bool) -> Option<MetricRecord> {
-        Some(self.summarise(self.slice_of(self.last?), is_selected))
+        let slice = self.slice_of(self.last?);
+        Some(self.summarise(slice, is_selected))
     }
 
     /// Summarises the selected sources over a span of seconds since the Unix epoch.
@@ -207,9 +242,14 @@ impl Recorder {
         span: Range<u64>,
         is_selected: impl Fn(&MetricSource) -> bool,
     ) -> MetricRecord {
-        let selected = self.series.iter().filter(|(source, _)| is_selected(source));
-        let summaries = selected.map(|(source, series)| (source.clone(), series.summarise(&span)));
-        let sources = summaries.filter(|(_, summary)| !summary.is_empty()).collect();
+        let sources = self
+            .series
+            .iter()
+            .filter(|(source, _)| is_selected(source))
+            .map(|(source, series)| (source.clone(), series.summarise(&span)))
+            .filter(|(_, summary)| !summary.is_empty())
+            .collect();
+
         MetricRecord { at: span.start, cpus: self.cpus, sources }
     }
 
@@ -219,16 +259,19 @@ impl Recorder {
         start.max(self.first)..start + Self::SLICE_SECONDS
     }
 
+    /// Returns the first second that stays in memory, which is always the start of a slice.
     fn oldest(&self) -> u64 {
-        self.slice_of(self.last.unwrap_or(0).saturating_sub(Self::LIVE_SECONDS)).start
+        let cutoff = self.last.unwrap_or(0).saturating_sub(Self::LIVE_SECONDS);
+        self.slice_of(cutoff).start
     }
 }
 
 impl RecordedSeries {
+    /// Adds response times to the slice that starts at the second `slice`.
     fn record_latency(&mut self, slice: u64, latency: &Histogram) {
         match self.latency.back_mut() {
             Some((start, histogram)) if *start == slice => histogram.merge(latency),
-            Some(_) | None => self.latency.push_back((slice, latency.clone())),
+            _ => self.latency.push_back((slice, latency.clone())),
         }
     }
 
@@ -238,9 +281,14 @@ impl RecordedSeries {
             latency.merge(histogram);
         }
 
-        let points =
-            self.values.iter().filter_map(|(metric, live)| Some((*metric, live.point(span)?)));
-        SourceSummary { points: points.collect(), latency }
+        let mut points = BTreeMap::new();
+        for (metric, live) in &self.values {
+            if let Some(point) = live.point(span) {
+                points.insert(*metric, point);
+            }
+        }
+
+        SourceSummary { points, latency }
     }
 
     /// Drops data before `oldest`; returns `false` if no data is left.
@@ -259,9 +307,11 @@ impl LiveSeries {
         if self.values.is_empty() {
             self.first = second;
         }
+
         let next = self.first + self.values.len() as u64;
         let Some(gap) = second.checked_sub(next) else { return };
 
+        // Skipped seconds are marked as missing. After a long gap, the series starts again.
         if gap < Recorder::LIVE_SECONDS {
             self.values.extend((next..second).map(|_| f32::NAN));
         } else {
@@ -278,6 +328,7 @@ impl LiveSeries {
             let part = (count / f32::from(seconds_left)).floor();
             count -= part;
 
+            // A second that already has a count keeps it, and gets this part in addition.
             self.push(second, 0.0);
             if let Some(value) = self.values.back_mut() {
                 *value += part;
@@ -298,9 +349,16 @@ impl LiveSeries {
         self.values.get(index).copied().filter(|value| !value.is_nan())
     }
 
+    /// Summarises the values within `span`; `None` if there are none.
     fn point(&self, span: &Range<u64>) -> Option<Point> {
-        let end = self.first + self.values.len() as u64;
-        let point_at = |second| Some(Point::of(self.value_at(second)?).after(second - span.start));
-        (span.start.max(self.first)..span.end.min(end)).filter_map(point_at).reduce(Point::merge)
+        let start = span.start.max(self.first);
+        let end = span.end.min(self.first + self.values.len() as u64);
+
+        (start..end)
+            .filter_map(|second| {
+                let value = self.value_at(second)?;
+                Some(Point::of(value).after(second - span.start))
+            })
+            .reduce(Point::merge)
     }
 }

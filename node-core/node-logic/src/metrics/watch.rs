@@ -1,4 +1,8 @@
 //! Hysteresis: a value changes its state after it was beyond a threshold for long enough.
+//!
+//! An alert is raised at one threshold and cleared at a lower one, each after a delay, so that a
+//! value that hovers around its limit does not flap. The alert evaluator keeps one [`Watch`] for
+//! each rule and subject.
 
 use std::time::Duration;
 
@@ -24,24 +28,26 @@ pub struct AlertThresholds {
 
 impl AlertThresholds {
     /// Returns the thresholds of a rule; `None` if the settings disable the rule, or if the rule
-    /// uses no measurement. In percent, except for restarts (a count) and clocks (milliseconds).
+    /// uses no measurement. The unit is percent, except for restarts (a count) and clocks
+    /// (milliseconds).
     #[must_use]
     pub fn of(rule: AlertRule, values: &Values) -> Option<Self> {
-        let percent = |limit: u32| (limit > 0).then(|| f64::from(limit));
         let limit = match rule {
-            AlertRule::NodeLost | AlertRule::NoQuorum | AlertRule::Problem(_) => None,
-            AlertRule::Cpu => percent(values.alert_cpu),
-            AlertRule::Memory => percent(values.alert_memory),
-            AlertRule::Disk => percent(values.alert_disk),
-            AlertRule::Errors => percent(values.alert_errors),
-            AlertRule::Restarts => percent(values.alert_restarts),
-            AlertRule::Mailbox => percent(values.alert_mailbox),
-            AlertRule::ClockSkew => Some(values.alert_clock_skew.as_secs_f64() * 1_000.0),
+            AlertRule::NodeLost | AlertRule::NoQuorum | AlertRule::Problem(_) => return None,
+            AlertRule::Cpu => enabled_limit(values.alert_cpu)?,
+            AlertRule::Memory => enabled_limit(values.alert_memory)?,
+            AlertRule::Disk => enabled_limit(values.alert_disk)?,
+            AlertRule::Errors => enabled_limit(values.alert_errors)?,
+            AlertRule::Restarts => enabled_limit(values.alert_restarts)?,
+            AlertRule::Mailbox => enabled_limit(values.alert_mailbox)?,
+            AlertRule::ClockSkew => values.alert_clock_skew.as_secs_f64() * 1_000.0,
             AlertRule::Own(name) => {
-                return Some(Self::from_metric_rule(values.alert_rules.get(name)?, values));
+                let own_rule = values.alert_rules.get(name)?;
+                return Some(Self::from_metric_rule(own_rule, values));
             }
-        }?;
+        };
         let margin = f64::from(values.alert_margin) / 100.0;
+
         // Exits are already counted over minutes. The alert is therefore raised at once, and
         // cleared when the period has no exit.
         let is_restart_count = rule == AlertRule::Restarts;
@@ -68,6 +74,11 @@ impl AlertThresholds {
     }
 }
 
+/// Returns the limit that a setting gives; `None` for zero, which disables the rule.
+fn enabled_limit(setting: u32) -> Option<f64> {
+    if setting == 0 { None } else { Some(f64::from(setting)) }
+}
+
 /// Hysteresis state of one value: raised or not, and for how long it has been about to change.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Watch {
@@ -88,28 +99,31 @@ impl Watch {
     /// A missing value never raises, and counts as below `clear`: the agent exited, or the source
     /// of the value is gone.
     pub fn judge(&mut self, at: Instant, value: Option<f32>, thresholds: &AlertThresholds) -> bool {
-        if self
-            .evaluated_at
-            .replace(at)
-            .is_some_and(|last| at.since(last) > Self::MAX_EVALUATION_GAP)
+        if let Some(last) = self.evaluated_at
+            && at.since(last) > Self::MAX_EVALUATION_GAP
         {
             self.since = None;
         }
+        self.evaluated_at = Some(at);
+
         let value = value.map(|value| if thresholds.inverted { -value } else { value });
-        let (is_past_threshold, delay) = if self.raised {
-            (value.is_none_or(|value| value < thresholds.clear), thresholds.clear_after)
+        let is_past_threshold = if self.raised {
+            value.is_none_or(|value| value < thresholds.clear)
         } else {
-            (value.is_some_and(|value| value >= thresholds.raise), thresholds.raise_after)
+            value.is_some_and(|value| value >= thresholds.raise)
         };
-        if is_past_threshold {
-            let since = *self.since.get_or_insert(at);
-            if at.since(since) >= delay {
-                self.raised = !self.raised;
-                self.since = None;
-            }
-        } else {
+        if !is_past_threshold {
+            self.since = None;
+            return self.raised;
+        }
+
+        let delay = if self.raised { thresholds.clear_after } else { thresholds.raise_after };
+        let since = *self.since.get_or_insert(at);
+        if at.since(since) >= delay {
+            self.raised = !self.raised;
             self.since = None;
         }
+
         self.raised
     }
 }

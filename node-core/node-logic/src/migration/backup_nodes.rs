@@ -1,4 +1,8 @@
 //! Choice of backup nodes, which store the snapshots of agents that run elsewhere.
+//!
+//! The *holder*, the node that runs an agent, sends each snapshot of the agent's state to one other
+//! node. Rendezvous hashing lets all members make the same choice without asking each other. A node
+//! without room refuses the snapshots, and is then passed over for a while.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -60,16 +64,19 @@ pub(super) fn backup_node(name: &Name, holder: NodeId, view: LocalView<'_>) -> O
 
 /// Returns `true` if a member may receive the state and the files of an agent.
 ///
-/// The owner of the agent chooses these members. A node can only decline: it accepts only the
-/// programs of its own user, and the agent belongs to another user.
+/// The owner of the agent chooses these members. A node can only decline, which it does if it
+/// accepts only the programs of its own user and the agent belongs to another user.
 pub(crate) fn may_have_state(
     desired: &DesiredState<'_>,
     node: NodeId,
     view: LocalView<'_>,
 ) -> bool {
-    let is_trusted = is_keeper(desired.spec, &desired.intent, node, view.roster.role(node));
-    let summary = summary_of(view.gossip, node).filter(|_| is_trusted);
-    summary.is_some_and(|summary| is_permitted(desired.spec, &desired.intent, node, summary))
+    if !is_keeper(desired.spec, &desired.intent, node, view.roster.role(node)) {
+        return false;
+    }
+
+    let Some(summary) = summary_of(view.gossip, node) else { return false };
+    is_permitted(desired.spec, &desired.intent, node, summary)
 }
 
 /// Chooses the backup node for an agent on `holder`, by rendezvous hashing of the name.
@@ -83,16 +90,20 @@ fn choose(
     has_room: impl Fn(NodeId) -> bool,
 ) -> Option<NodeId> {
     let desired = desired_state(view.gossip, name)?;
-    let other_nodes = view.roster.iter().map(|(node, _)| node).filter(|node| *node != holder);
-    let eligible_nodes = other_nodes.filter(|node| {
-        let is_present = view.membership.is_present(*node);
-        is_present && has_room(*node) && may_have_state(&desired, *node, view)
-    });
-    eligible_nodes.max_by_key(|node| {
-        let summary = summary_of(view.gossip, *node);
-        let meets_constraints = |summary| placement::is_suitable(desired.spec, summary);
-        let score = placement::score(name.as_str(), *node, NodeSummary::DEFAULT_WEIGHT);
+    let eligible_nodes = view
+        .roster
+        .iter()
+        .map(|(node, _)| node)
+        .filter(|&node| node != holder && view.membership.is_present(node))
+        .filter(|&node| has_room(node) && may_have_state(&desired, node, view));
+
+    eligible_nodes.max_by_key(|&node| {
+        let summary = summary_of(view.gossip, node);
+        let is_suitable =
+            summary.is_some_and(|summary| placement::is_suitable(desired.spec, summary));
         let is_fixed = summary.is_some_and(|summary| !summary.portable);
-        (summary.is_some_and(meets_constraints), is_fixed, score, *node)
+        let score = placement::score(name.as_str(), node, NodeSummary::DEFAULT_WEIGHT);
+
+        (is_suitable, is_fixed, score, node)
     })
 }

@@ -1,4 +1,8 @@
 //! Commands for migrations: each writes a shared value, which the nodes concerned act on.
+//!
+//! A *cordon* keeps new agents off a node, and a *drain* also moves its present agents away. A
+//! *freeze* suspends placement in the whole cluster. A *rebalance plan* is a list of moves that
+//! start one after the other. None of these commands waits for the moves that it causes.
 
 use std::{sync::Arc, time::Duration};
 
@@ -11,7 +15,7 @@ use covey_types::{
 
 use crate::{
     migration::{Migration, queue::current_plan, scheduling_of},
-    outbox::{CommandError, InternalEvent, Outbox},
+    outbox::{CommandError, Outbox},
     records::{PlannedMove, RebalancePlan, Scheduling, SharedKey, SharedValue},
     supervision::{LocalView, Supervision, freeze_of},
 };
@@ -46,16 +50,15 @@ impl Migration {
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
         require_member(node, view)?;
+
         let old_scheduling = scheduling_of(view, node);
-        let drain_until = old_scheduling.drain_until.filter(|_| cordoned);
+        let drain_until = if cordoned { old_scheduling.drain_until } else { None };
         let scheduling = Scheduling { cordoned, drain_until };
         if scheduling != old_scheduling {
             write_scheduling(node, scheduling, out);
-            out.internal_event(InternalEvent::Event(
-                Some(actor),
-                EventKind::NodeCordoned { node, cordoned },
-            ));
+            out.event_by(actor, EventKind::NodeCordoned { node, cordoned });
         }
+
         Ok(())
     }
 
@@ -64,8 +67,8 @@ impl Migration {
     ///
     /// # Errors
     ///
-    /// [`CommandError::NoNode`], [`CommandError::Frozen`], or [`CommandError::Invalid`] for a deadline
-    /// above [`Self::MAX_DRAIN`].
+    /// [`CommandError::NoNode`], [`CommandError::Frozen`], or [`CommandError::Invalid`] for a
+    /// deadline above [`Self::MAX_DRAIN`].
     pub fn drain(
         actor: NodeId,
         node: NodeId,
@@ -79,18 +82,16 @@ impl Migration {
             let value = format!("{} s", deadline.as_secs());
             return Err(CommandError::Invalid { field: "deadline", value });
         }
+
         let deadline_ms = deadline.saturating_millis();
         let until = Wall(view.now.wall.0.saturating_add(deadline_ms));
         write_scheduling(node, Scheduling { cordoned: true, drain_until: Some(until) }, out);
-        out.internal_event(InternalEvent::Event(
-            Some(actor),
-            EventKind::DrainRequested { node, until },
-        ));
+        out.event_by(actor, EventKind::DrainRequested { node, until });
         Ok(())
     }
 
-    /// Freezes placement, or resumes it. A freeze also pauses the rebalance plan and ends drains; the
-    /// drained nodes stay cordoned.
+    /// Freezes placement, or resumes it. A freeze also pauses the rebalance plan and ends drains;
+    /// the drained nodes stay cordoned.
     ///
     /// # Errors
     ///
@@ -105,22 +106,36 @@ impl Migration {
         if freeze_of(view.gossip).is_some() == frozen {
             return Ok(());
         }
-        let mut value = SharedValue::Deleted;
-        if frozen {
-            if plan_in_phase(PlanPhase::Running, view).is_ok() {
-                Self::rebalance(actor, Rebalance::Pause, view, out)?;
-            }
-            for (node, _) in view.roster.iter() {
-                let scheduling = scheduling_of(view, node);
-                if scheduling.drain_until.is_some() {
-                    write_scheduling(node, Scheduling { drain_until: None, ..scheduling }, out);
-                }
-            }
-            value = SharedValue::Freeze(Arc::new(supervision.freeze(view)));
-        }
+
+        let value = if frozen {
+            Self::halt_moves(actor, view, out)?;
+            SharedValue::Freeze(Arc::new(supervision.freeze(view)))
+        } else {
+            SharedValue::Deleted
+        };
+
         out.write_shared(SharedKey::Freeze, value);
-        let kind = EventKind::PlacementFrozen { frozen };
-        out.event_by(actor, kind);
+        out.event_by(actor, EventKind::PlacementFrozen { frozen });
+        Ok(())
+    }
+
+    /// Pauses a running rebalance plan, and ends all drains.
+    fn halt_moves(
+        actor: NodeId,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) -> Result<(), CommandError> {
+        if plan_in_phase(PlanPhase::Running, view).is_ok() {
+            Self::rebalance(actor, Rebalance::Pause, view, out)?;
+        }
+
+        for (node, _) in view.roster.iter() {
+            let scheduling = scheduling_of(view, node);
+            if scheduling.drain_until.is_some() {
+                write_scheduling(node, Scheduling { drain_until: None, ..scheduling }, out);
+            }
+        }
+
         Ok(())
     }
 
@@ -128,8 +143,8 @@ impl Migration {
     ///
     /// # Errors
     ///
-    /// [`CommandError::NoPlan`], [`CommandError::Frozen`], or [`CommandError::Invalid`] for no moves,
-    /// too many, or too long an interval.
+    /// [`CommandError::NoPlan`], [`CommandError::Frozen`], or [`CommandError::Invalid`] for no
+    /// moves, too many, or too long an interval.
     pub fn rebalance(
         actor: NodeId,
         request: Rebalance,
@@ -140,30 +155,16 @@ impl Migration {
         if matches!(request, Rebalance::Start { .. } | Rebalance::Resume) {
             require_unfrozen(view)?;
         }
+
         let plan = match request {
-            Rebalance::Start { moves, interval } => {
-                let invalid = |field, value| Err(CommandError::Invalid { field, value });
-                if moves.is_empty() || moves.len() > RebalancePlan::MAX_MOVES {
-                    return invalid("moves", moves.len().to_string());
-                }
-                if interval > Self::MAX_INTERVAL {
-                    return invalid("interval", format!("{} s", interval.as_secs()));
-                }
-                RebalancePlan {
-                    id: out.random_below(u64::MAX - 1) + 1,
-                    moves,
-                    started: now,
-                    interval_ms: interval.saturating_millis(),
-                    phase: PlanPhase::Running,
-                    paused: None,
-                }
-            }
+            Rebalance::Start { moves, interval } => Self::new_plan(now, moves, interval, out)?,
             Rebalance::Pause => {
                 let plan = plan_in_phase(PlanPhase::Running, view)?;
                 RebalancePlan { phase: PlanPhase::Paused, paused: Some(now), ..plan }
             }
             Rebalance::Resume => {
                 let plan = plan_in_phase(PlanPhase::Paused, view)?;
+
                 // The start is shifted by the length of the pause, so that the remaining moves keep
                 // their interval.
                 let pause_ms = plan.paused.map_or(0, |at| now.0.saturating_sub(at.0));
@@ -171,17 +172,43 @@ impl Migration {
                 RebalancePlan { started, phase: PlanPhase::Running, paused: None, ..plan }
             }
             Rebalance::Abort => {
-                let plan = current_plan(view).filter(|plan| plan.phase != PlanPhase::Aborted);
-                let plan = plan.ok_or(CommandError::NoPlan)?.clone();
-                RebalancePlan { phase: PlanPhase::Aborted, ..plan }
+                let plan = current_plan(view).ok_or(CommandError::NoPlan)?;
+                if plan.phase == PlanPhase::Aborted {
+                    return Err(CommandError::NoPlan);
+                }
+                RebalancePlan { phase: PlanPhase::Aborted, ..plan.clone() }
             }
         };
+
         let moves = u32::try_from(plan.moves.len()).unwrap_or(u32::MAX);
-        let kind = EventKind::RebalanceSet { phase: plan.phase, moves };
-        out.event_by(actor, kind);
-        let value = SharedValue::Rebalance(Arc::new(plan));
-        out.write_shared(SharedKey::Rebalance, value);
+        out.event_by(actor, EventKind::RebalanceSet { phase: plan.phase, moves });
+        out.write_shared(SharedKey::Rebalance, SharedValue::Rebalance(Arc::new(plan)));
         Ok(())
+    }
+
+    /// Validates the arguments of a plan, and returns it as running, with a random id above zero.
+    fn new_plan(
+        now: Wall,
+        moves: Vec<PlannedMove>,
+        interval: Duration,
+        out: &mut Outbox,
+    ) -> Result<RebalancePlan, CommandError> {
+        if moves.is_empty() || moves.len() > RebalancePlan::MAX_MOVES {
+            return Err(CommandError::Invalid { field: "moves", value: moves.len().to_string() });
+        }
+        if interval > Self::MAX_INTERVAL {
+            let value = format!("{} s", interval.as_secs());
+            return Err(CommandError::Invalid { field: "interval", value });
+        }
+
+        Ok(RebalancePlan {
+            id: out.random_below(u64::MAX - 1) + 1,
+            moves,
+            started: now,
+            interval_ms: interval.saturating_millis(),
+            phase: PlanPhase::Running,
+            paused: None,
+        })
     }
 }
 
@@ -191,7 +218,7 @@ fn plan_in_phase(phase: PlanPhase, view: LocalView<'_>) -> Result<RebalancePlan,
 }
 
 fn require_member(node: NodeId, view: LocalView<'_>) -> Result<(), CommandError> {
-    view.roster.role(node).map(drop).ok_or(CommandError::NoNode { node })
+    if view.roster.role(node).is_some() { Ok(()) } else { Err(CommandError::NoNode { node }) }
 }
 
 fn require_unfrozen(view: LocalView<'_>) -> Result<(), CommandError> {

@@ -1,4 +1,8 @@
 //! Input for migration decisions.
+//!
+//! Migration moves agents, but leaves the choice of their nodes to the placement rules of
+//! `supervision`. The methods here put its questions to those rules. Some agents are placed by a
+//! *steward*, one member that decides for all, instead of by each node for itself.
 
 use covey_types::{
     agent::AgentPhase,
@@ -32,7 +36,9 @@ impl<'a> MigrationContext<'a> {
         candidates: &[PlacementCandidate<'_>],
     ) -> Option<NodeId> {
         let inputs = self.supervision.decision_inputs(self.view, candidates);
-        match inputs.choose_capable(&inputs.desired_state(name)?, true) {
+        let desired = inputs.desired_state(name)?;
+
+        match inputs.choose_capable(&desired, true) {
             TargetChoice::Node(node) => Some(node),
             TargetChoice::Assign(nodes) => nodes.first().copied(),
             TargetChoice::Nowhere(_) => None,
@@ -41,9 +47,9 @@ impl<'a> MigrationContext<'a> {
 
     /// Returns the node that would get an agent from `from` in an evacuation.
     pub(crate) fn successor(self, name: &Name, from: NodeId) -> Option<NodeId> {
-        let other_candidates: Vec<_> =
-            self.candidates().into_iter().filter(|candidate| candidate.node != from).collect();
-        self.choose(name, &other_candidates)
+        let mut candidates = self.candidates();
+        candidates.retain(|candidate| candidate.node != from);
+        self.choose(name, &candidates)
     }
 
     /// Returns the node that placement prefers for an agent; `None` if a steward places the agent.
@@ -54,12 +60,15 @@ impl<'a> MigrationContext<'a> {
     ) -> Option<NodeId> {
         let inputs = self.supervision.decision_inputs(self.view, candidates);
         let desired = inputs.desired_state(name)?;
-        let is_placed_locally = !inputs.needs_steward(desired.spec, name);
-        is_placed_locally.then(|| self.choose(name, candidates)).flatten()
+        if inputs.needs_steward(desired.spec, name) {
+            return None;
+        }
+
+        self.choose(name, candidates)
     }
 
-    /// Returns the node among `candidates` to which a replica on this node should move, because fewer
-    /// replicas of the same agent run there.
+    /// Returns the node among `candidates` to which a replica on this node should move, because
+    /// fewer replicas of the same agent run there.
     pub(super) fn less_crowded(
         self,
         name: &Name,
@@ -68,9 +77,12 @@ impl<'a> MigrationContext<'a> {
         let inputs = self.supervision.decision_inputs(self.view, candidates);
         let desired = inputs.desired_state(name)?;
         let (node, status) = inputs.holder(name)?;
-        let is_movable = node == inputs.me
-            && status.phase == AgentPhase::Running
-            && obstacle(&desired).is_none();
-        is_movable.then(|| inputs.less_crowded(&desired)).flatten()
+
+        let runs_here = node == inputs.me && status.phase == AgentPhase::Running;
+        if !runs_here || obstacle(&desired).is_some() {
+            return None;
+        }
+
+        inputs.less_crowded(&desired)
     }
 }

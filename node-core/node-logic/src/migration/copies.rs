@@ -1,5 +1,10 @@
 //! Snapshots of agent states: stored on the node that runs the agent and on a backup node, and
 //! restored by new instances.
+//!
+//! A *state* is the bytes that an agent exports in order to continue elsewhere; data folders are
+//! handled by `data_folders`. Each node publishes the versions of the snapshots on its disk. That
+//! tells the agent's node that its backup is complete, and tells a new instance where to fetch the
+//! newest state. An *epoch* identifies one instance of an agent.
 
 mod fetch;
 mod sweep;
@@ -45,10 +50,11 @@ pub(super) struct SnapshotCopies {
     uploads: BTreeMap<Name, SnapshotUpload>,
     /// Transfers to nodes that requested a snapshot.
     serving: BTreeMap<(NodeId, TransferId), OutgoingTransfer>,
-    /// Snapshots that this node is receiving as a backup node: agent, version and the bytes so far.
-    incoming: BTreeMap<(NodeId, TransferId), (Name, SnapshotVersion, IncomingTransfer)>,
+    /// Snapshots that this node is receiving as a backup node, by sender and transfer.
+    incoming: BTreeMap<(NodeId, TransferId), IncomingSnapshot>,
     /// Instances that wait for their state.
     fetching: BTreeMap<Name, SnapshotFetch>,
+    /// Time of the next periodic check.
     sweep_at: Instant,
 }
 
@@ -62,13 +68,30 @@ struct SnapshotUpload {
     last_confirmed: Option<usize>,
 }
 
+/// Snapshot that this node is receiving as a backup node.
+#[derive(Debug)]
+struct IncomingSnapshot {
+    name: Name,
+    version: SnapshotVersion,
+    receiving: IncomingTransfer,
+}
+
+/// Snapshot that a member has on its disk. The greatest copy has the newest version.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct PublishedCopy {
+    version: SnapshotVersion,
+    node: NodeId,
+}
+
 /// Instance that waits for its state.
 #[derive(Debug)]
 struct SnapshotFetch {
     epoch: Epoch,
+    /// Node that is being asked for the snapshot.
     from: NodeId,
     id: TransferId,
     state: IncomingTransfer,
+    /// Time of the request, or of the latest chunk.
     last_message: Instant,
     /// Nodes that did not deliver the snapshot.
     failed: BTreeSet<NodeId>,
@@ -128,6 +151,7 @@ impl SnapshotCopies {
         let Some(status) = status_of(view.gossip, self.me, name) else { return };
         let keeps_state =
             desired_state(view.gossip, name).is_some_and(|desired| desired.spec.handoff.state);
+
         if status.epoch == epoch && keeps_state {
             self.store_snapshot(name, epoch, status.generation, state, view, out);
         }
@@ -148,40 +172,46 @@ impl SnapshotCopies {
         if desired_state(view.gossip, name).is_some_and(|desired| desired.spec.data.is_some()) {
             return;
         }
-        let previous = self.snapshots.get(name).map(|snapshot| snapshot.version);
-        let previous =
-            previous.filter(|version| version.epoch == epoch && version.generation == generation);
-        let version = SnapshotVersion {
-            generation,
-            epoch,
-            seq: previous.map_or(1, |version| version.seq + 1),
+
+        // The numbering restarts with each instance.
+        let seq = match self.snapshots.get(name).map(|snapshot| snapshot.version) {
+            Some(last) if last.epoch == epoch && last.generation == generation => last.seq + 1,
+            _ => 1,
         };
+        let version = SnapshotVersion { generation, epoch, seq };
+
         // The result is not needed, because the version is published only if the snapshot was
         // stored.
-        let _is_stored = self.store(name, Snapshot { version, state }, out);
+        self.store(name, Snapshot { version, state }, out);
         self.send_copy(name, view, out);
     }
 
     /// Stores a snapshot; returns `true` if this or a later one is now stored.
     fn store(&mut self, name: &Name, snapshot: Snapshot, out: &mut Outbox) -> bool {
-        let previous = self.snapshots.get(name);
-        let freed_bytes = previous.map_or(0, |previous| previous.state.len());
-        let has_same_or_later =
-            previous.is_some_and(|previous| previous.version >= snapshot.version);
-        let size = snapshot.state.len();
-        if has_same_or_later
-            || size > AgentState::MAX_LEN
-            || self.bytes - freed_bytes + size > Self::CAPACITY
-        {
-            return has_same_or_later;
+        if self.has_at_least(name, snapshot.version) {
+            return true;
         }
-        self.bytes = self.bytes - freed_bytes + size;
+
+        let size = snapshot.state.len();
+        let freed_bytes = self.snapshots.get(name).map_or(0, |previous| previous.state.len());
+        let total_bytes = self.bytes - freed_bytes + size;
+        if size > AgentState::MAX_LEN || total_bytes > Self::CAPACITY {
+            return false;
+        }
+
+        self.bytes = total_bytes;
         self.unwritten.push((name.clone(), snapshot.version));
         out.record(StoreRecord::Snapshot(name.clone(), Some(snapshot.clone())));
         self.snapshots.insert(name.clone(), snapshot);
         true
     }
 
+    /// Whether this node stores `version` of the snapshot of `name`, or a later version.
+    fn has_at_least(&self, name: &Name, version: SnapshotVersion) -> bool {
+        self.snapshots.get(name).is_some_and(|snapshot| snapshot.version >= version)
+    }
+
+    /// Deletes the snapshot of `name`, also from the disk, and withdraws its published version.
     fn drop_copy(&mut self, name: &Name, out: &mut Outbox) {
         if let Some(snapshot) = self.snapshots.remove(name) {
             self.bytes -= snapshot.state.len();
@@ -194,7 +224,9 @@ impl SnapshotCopies {
     /// Deletes all snapshots when this node joins another cluster.
     pub(super) fn clear(&mut self, out: &mut Outbox) {
         let names: Vec<Name> = self.snapshots.keys().cloned().collect();
-        names.iter().for_each(|name| self.drop_copy(name, out));
+        for name in &names {
+            self.drop_copy(name, out);
+        }
     }
 
     /// Assigns the records of this step to write `ticket`.
@@ -207,36 +239,35 @@ impl SnapshotCopies {
     /// Publishes the snapshots whose records are on disk.
     pub(super) fn on_appended(&mut self, ticket: Ticket, out: &mut Outbox) {
         for (name, version) in self.unsynced.remove(&ticket).unwrap_or_default() {
-            if self.snapshots.get(&name).is_some_and(|snapshot| snapshot.version >= version) {
+            // The snapshot may have been dropped during the write.
+            if self.has_at_least(&name, version) {
                 publish_version(&name, Some(version), out);
             }
         }
     }
 
-    /// Sends the snapshot of `name` to its backup node, unless that has it or is receiving it.
+    /// Sends the snapshot of `name` to its backup node, unless that node has it or is receiving it.
     fn send_copy(&mut self, name: &Name, view: LocalView<'_>, out: &mut Outbox) {
         let Some(snapshot) = self.snapshots.get(name) else { return };
         let Some(backup_node) = self.backup_nodes.choose(name, self.me, view) else { return };
-        if published_snapshot(view.gossip, backup_node, name) >= Some(snapshot.version) {
+
+        let version = snapshot.version;
+        let is_backed_up = published_snapshot(view.gossip, backup_node, name) >= Some(version);
+        let is_under_way = self
+            .uploads
+            .get(name)
+            .is_some_and(|upload| upload.version == version && upload.sending.to == backup_node);
+        if is_backed_up || is_under_way {
             return;
         }
-        let is_under_way = |upload: &SnapshotUpload| {
-            upload.version == snapshot.version && upload.sending.to == backup_node
-        };
-        if self.uploads.get(name).is_some_and(is_under_way) {
-            return;
-        }
+
         let id = new_transfer_id(out);
         let mut sending = OutgoingTransfer::new(backup_node, id, snapshot.state.clone());
-        send(
-            backup_node,
-            MigrationMessage::StoreSnapshot { id, name: name.clone(), version: snapshot.version },
-            out,
-        );
+        send(backup_node, MigrationMessage::StoreSnapshot { id, name: name.clone(), version }, out);
         sending.advance(out);
-        let new_upload =
-            SnapshotUpload { id, version: snapshot.version, sending, last_confirmed: None };
-        self.uploads.insert(name.clone(), new_upload);
+
+        let upload = SnapshotUpload { id, version, sending, last_confirmed: None };
+        self.uploads.insert(name.clone(), upload);
     }
 
     /// Handles a request to store a snapshot.
@@ -248,21 +279,27 @@ impl SnapshotCopies {
         version: SnapshotVersion,
         out: &mut Outbox,
     ) {
-        self.incoming
-            .retain(|(node, _), (incoming_name, _, _)| *node != from || *incoming_name != name);
-        if self.snapshots.get(&name).is_some_and(|snapshot| snapshot.version >= version) {
+        // A new request replaces the sender's unfinished transfer for the same agent.
+        self.incoming.retain(|(sender, _), incoming| *sender != from || incoming.name != name);
+
+        if self.has_at_least(&name, version) {
             let reason = "a newer copy is stored on this node".to_owned();
-            return send(from, MigrationMessage::Failed { id, reason }, out);
+            send(from, MigrationMessage::Failed { id, reason }, out);
+            return;
         }
-        self.incoming.insert((from, id), (name, version, IncomingTransfer::default()));
+
+        let receiving = IncomingTransfer::default();
+        self.incoming.insert((from, id), IncomingSnapshot { name, version, receiving });
     }
 
     /// Handles a request for the snapshot of `name`.
     pub(super) fn on_fetch(&mut self, from: NodeId, id: TransferId, name: &Name, out: &mut Outbox) {
         let Some(snapshot) = self.snapshots.get(name) else {
             let reason = "no copy is stored on this node".to_owned();
-            return send(from, MigrationMessage::Failed { id, reason }, out);
+            send(from, MigrationMessage::Failed { id, reason }, out);
+            return;
         };
+
         let mut sending = OutgoingTransfer::new(from, id, snapshot.state.clone());
         sending.advance(out);
         self.serving.insert((from, id), sending);
@@ -277,32 +314,58 @@ impl SnapshotCopies {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        if let Some((name, version, receiving)) = self.incoming.get_mut(&(from, id)) {
-            match receiving.append_chunk(chunk.at, chunk.total, chunk.bytes) {
-                ChunkResult::Part(bytes) => send(from, MigrationMessage::Ack { id, bytes }, out),
-                ChunkResult::TooLong => drop(self.incoming.remove(&(from, id))),
-                ChunkResult::Whole(state) => {
-                    let name = name.clone();
-                    let version = *version;
-                    self.incoming.remove(&(from, id));
-                    send(from, MigrationMessage::Ack { id, bytes: chunk.total }, out);
-                    let snapshot = Snapshot { version, state };
-                    // Success needs no further response: the sender sees it in the version that
-                    // this node publishes.
-                    if !self.store(&name, snapshot, out) {
-                        self.refuse(view.now, from, name, out);
-                    }
+        if self.incoming.contains_key(&(from, id)) {
+            self.on_backup_chunk(view.now, from, id, chunk, out);
+        } else {
+            self.on_fetched_chunk(view.now, from, id, chunk, out);
+        }
+    }
+
+    /// Handles a chunk of a snapshot that this node is to store as a backup node.
+    fn on_backup_chunk(
+        &mut self,
+        now: Now,
+        from: NodeId,
+        id: TransferId,
+        chunk: Chunk<'_>,
+        out: &mut Outbox,
+    ) {
+        let Some(incoming) = self.incoming.get_mut(&(from, id)) else { return };
+
+        match incoming.receiving.append_chunk(chunk.at, chunk.total, chunk.bytes) {
+            ChunkResult::Part(bytes) => send(from, MigrationMessage::Ack { id, bytes }, out),
+            ChunkResult::TooLong => {
+                self.incoming.remove(&(from, id));
+            }
+            ChunkResult::Whole(state) => {
+                let name = incoming.name.clone();
+                let snapshot = Snapshot { version: incoming.version, state };
+                self.incoming.remove(&(from, id));
+                send(from, MigrationMessage::Ack { id, bytes: chunk.total }, out);
+
+                // Success needs no further response: the sender sees it in the version that this
+                // node publishes.
+                if !self.store(&name, snapshot, out) {
+                    self.refuse(now, from, name, out);
                 }
             }
-            return;
         }
-        let is_this_fetch = |fetching: &SnapshotFetch| fetching.from == from && fetching.id == id;
-        let Some((name, fetching)) =
-            self.fetching.iter_mut().find(|(_, fetching)| is_this_fetch(fetching))
-        else {
-            return;
-        };
-        fetching.last_message = view.now.at;
+    }
+
+    /// Handles a chunk of a state that an instance on this node waits for.
+    fn on_fetched_chunk(
+        &mut self,
+        now: Now,
+        from: NodeId,
+        id: TransferId,
+        chunk: Chunk<'_>,
+        out: &mut Outbox,
+    ) {
+        let found =
+            self.fetching.iter_mut().find(|(_, fetch)| fetch.from == from && fetch.id == id);
+        let Some((name, fetching)) = found else { return };
+
+        fetching.last_message = now.at;
         match fetching.state.append_chunk(chunk.at, chunk.total, chunk.bytes) {
             ChunkResult::Part(bytes) => send(from, MigrationMessage::Ack { id, bytes }, out),
             ChunkResult::TooLong => {
@@ -340,23 +403,22 @@ impl SnapshotCopies {
 
     /// Handles an acknowledgement of the receiver.
     pub(super) fn on_ack(&mut self, from: NodeId, id: TransferId, bytes: u32, out: &mut Outbox) {
-        let upload_transfer = self
-            .uploads
-            .values_mut()
-            .find(|upload| upload.id == id)
-            .map(|upload| &mut upload.sending);
-        if let Some(sending) = upload_transfer.or_else(|| self.serving.get_mut(&(from, id))) {
+        if let Some(upload) = self.uploads.values_mut().find(|upload| upload.id == id) {
+            upload.sending.on_ack(bytes, out);
+        } else if let Some(sending) = self.serving.get_mut(&(from, id)) {
             sending.on_ack(bytes, out);
         }
     }
 
     /// Handles the end of a transfer by the other node.
     pub(super) fn on_failed(&mut self, now: Now, from: NodeId, id: TransferId, out: &mut Outbox) {
-        if self.uploads.extract_if(.., |_, upload| upload.id == id).next().is_some() {
+        let refused_upload = self.uploads.extract_if(.., |_, upload| upload.id == id).next();
+        if refused_upload.is_some() {
             // The backup node refused because it stores a newer snapshot, so this node has missed
             // its published version. Anti-entropy repairs that.
             out.internal_event(InternalEvent::Outdated(from));
         }
+
         self.serving.remove(&(from, id));
         for fetching in self.fetching.values_mut().filter(|fetching| fetching.id == id) {
             fetching.failed.insert(from);
@@ -370,6 +432,8 @@ impl SnapshotCopies {
         self.uploads.retain(|_, upload| upload.sending.to != node);
         self.serving.retain(|(to, _), _| *to != node);
         self.incoming.retain(|(from, _), _| *from != node);
+
+        // These fetches time out at once, so that `on_timeout` asks another node.
         for fetching in self.fetching.values_mut().filter(|fetching| fetching.from == node) {
             fetching.last_message = Instant(0);
         }
@@ -377,25 +441,23 @@ impl SnapshotCopies {
 
     /// Repeats requests that timed out, and checks the snapshots periodically.
     pub(super) fn on_timeout(&mut self, now: Now, view: LocalView<'_>, out: &mut Outbox) {
-        let is_timed_out =
-            |fetching: &SnapshotFetch| now.at.since(fetching.last_message) >= Self::RETRY_TIMEOUT;
-        let timed_out_fetches = self.fetching.extract_if(.., |_, fetching| is_timed_out(fetching));
-        let timed_out_fetches: Vec<(Name, SnapshotFetch)> = timed_out_fetches.collect();
-        for (name, mut fetching) in timed_out_fetches {
-            let timeouts = fetching.timeouts.entry(fetching.from).or_default();
-            *timeouts += 1;
-            if *timeouts > Self::MAX_TIMEOUTS {
-                fetching.failed.insert(fetching.from);
+        let timed_out: Vec<(Name, SnapshotFetch)> = self
+            .fetching
+            .extract_if(.., |_, fetch| now.at.since(fetch.last_message) >= Self::RETRY_TIMEOUT)
+            .collect();
+
+        for (name, fetch) in timed_out {
+            let SnapshotFetch { epoch, from, mut failed, mut timeouts, .. } = fetch;
+
+            let timeout_count = timeouts.entry(from).or_default();
+            *timeout_count += 1;
+            if *timeout_count > Self::MAX_TIMEOUTS {
+                failed.insert(from);
             }
-            self.find_snapshot(
-                &name,
-                fetching.epoch,
-                fetching.failed,
-                fetching.timeouts,
-                view,
-                out,
-            );
+
+            self.find_snapshot(&name, epoch, failed, timeouts, view, out);
         }
+
         if self.sweep_at <= now.at {
             self.sweep_at = now.at + Self::SWEEP_INTERVAL;
             self.sweep(view, out);
@@ -415,17 +477,25 @@ pub(super) fn newest_snapshot(
     name: &Name,
     view: LocalView<'_>,
 ) -> Option<(SnapshotVersion, NodeId)> {
-    let mut holders = snapshot_holders(name, view);
-    holders.retain(|(_, node)| view.membership.is_present(*node));
-    holders.into_iter().max()
+    let newest = published_copies(name, view)
+        .into_iter()
+        .filter(|copy| view.membership.is_present(copy.node))
+        .max()?;
+    Some((newest.version, newest.node))
 }
 
-/// Returns every member that publishes a snapshot of `name`, live or not.
-fn snapshot_holders(name: &Name, view: LocalView<'_>) -> Vec<(SnapshotVersion, NodeId)> {
-    let version_at = |(node, _)| Some((published_snapshot(view.gossip, node, name)?, node));
-    view.roster.iter().filter_map(version_at).collect()
+/// Returns the snapshots of `name` that members publish, whether those members are live or not.
+fn published_copies(name: &Name, view: LocalView<'_>) -> Vec<PublishedCopy> {
+    let mut copies = Vec::new();
+    for (node, _) in view.roster.iter() {
+        if let Some(version) = published_snapshot(view.gossip, node, name) {
+            copies.push(PublishedCopy { version, node });
+        }
+    }
+    copies
 }
 
+/// Returns the version of the snapshot of `name` that `node` has on its disk.
 fn published_snapshot(gossip: &GossipState, node: NodeId, name: &Name) -> Option<SnapshotVersion> {
     let value = gossip.record_of(node, &NodeRecordKey::Snapshot(name.clone()))?;
     if let NodeRecord::Snapshot(version) = value { Some(*version) } else { None }

@@ -1,4 +1,9 @@
 //! Evacuation of a node that is drained, leaves, or is about to sleep.
+//!
+//! An agent leaves in one of two ways. In a *hand-off*, its next instance is ready before the one
+//! here stops. Otherwise it is *released*: it stops here, and placement starts it elsewhere. A
+//! *hand-over* is an evacuation of only some agents, by a node that is still running. An agent
+//! *travels* with a portable computer if it stays there while the computer is away.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -61,6 +66,17 @@ pub enum HandOverReason {
     Shutdown,
 }
 
+impl HandOverReason {
+    /// Whether a hand-over for this reason moves the agent off the node `me`.
+    fn applies_to(self, me: NodeId, desired: &DesiredState<'_>, view: LocalView<'_>) -> bool {
+        match self {
+            Self::Sleep => !travels_from(me, desired, view),
+            Self::Departure => desired.intent.owner != me,
+            Self::Shutdown => desired.spec.data.is_some() && !travels_from(me, desired, view),
+        }
+    }
+}
+
 /// Evacuation of all agents of this node.
 #[derive(Debug)]
 pub(super) struct Evacuation {
@@ -101,10 +117,14 @@ impl Evacuation {
     /// Returns the published progress of a drain.
     pub(super) fn progress(&self) -> Option<DrainProgress> {
         let EvacuationDeadline::Drain(until) = self.until else { return None };
-        let failed = self.failed.iter().take(DrainProgress::MAX_FAILED);
-        let failed = failed
-            .map(|(name, reason)| MigrationFailure { name: name.clone(), reason: reason.clone() });
-        Some(DrainProgress { until, moved: self.moved, failed: failed.collect() })
+
+        let failed = self
+            .failed
+            .iter()
+            .take(DrainProgress::MAX_FAILED)
+            .map(|(name, reason)| MigrationFailure { name: name.clone(), reason: reason.clone() })
+            .collect();
+        Some(DrainProgress { until, moved: self.moved, failed })
     }
 
     /// Returns `true` if any agent has left.
@@ -128,6 +148,7 @@ impl Evacuation {
         self.failed.insert(name, reason);
     }
 
+    /// Whether the deadline has passed.
     fn is_late(&self, now: Now) -> bool {
         match self.until {
             EvacuationDeadline::Drain(until) => until <= now.wall,
@@ -142,11 +163,10 @@ impl Evacuation {
         if self.is_published || self.is_late(now) {
             return None;
         }
+
         let end = match self.until {
             EvacuationDeadline::Leave(until) | EvacuationDeadline::HandOver(_, until) => until,
-            EvacuationDeadline::Drain(until) => {
-                now.at + Duration::from_millis(until.0.saturating_sub(now.wall.0))
-            }
+            EvacuationDeadline::Drain(until) => now.at + until.since(now.wall),
         };
         Some(self.retries.values().copied().fold(end, Instant::min))
     }
@@ -161,64 +181,79 @@ impl Evacuation {
         out: &mut Outbox,
     ) {
         let view = context.view;
-        let local_agents = view.gossip.agents_of(me).map(|(name, status)| (name, status.phase));
-        let mut local_agents: Vec<(&Name, AgentPhase)> = local_agents.collect();
-        local_agents.retain(|(name, _)| !context.supervision.kept_stacks().contains(*name));
+        let is_late = self.is_late(now);
+        let mut local_agents: Vec<(&Name, AgentPhase)> = view
+            .gossip
+            .agents_of(me)
+            .filter(|(name, _)| !context.supervision.kept_stacks().contains(*name))
+            .map(|(name, status)| (name, status.phase))
+            .collect();
+
         self.retries.retain(|_, at| *at > now.at);
         self.count_stopped(&local_agents);
+
         if let EvacuationDeadline::HandOver(reason, _) = self.until {
-            if self.is_published || self.is_late(now) && reason != HandOverReason::Shutdown {
+            // Only a shutdown goes on to stop agents after the deadline.
+            let has_given_up = is_late && reason != HandOverReason::Shutdown;
+            if self.is_published || has_given_up {
                 return;
             }
+
             // A hand-over concerns only the agents that are moving already, and those that must
             // leave and have a node to go to.
             local_agents.retain(|(name, _)| {
                 let is_moving = self.stopping.contains(*name) || outgoing.get(name).is_some();
-                let must_leave =
-                    desired_state(view.gossip, name).is_some_and(|desired| match reason {
-                        HandOverReason::Sleep => !travels_from(me, &desired, view),
-                        HandOverReason::Departure => desired.intent.owner != me,
-                        HandOverReason::Shutdown => {
-                            desired.spec.data.is_some() && !travels_from(me, &desired, view)
-                        }
-                    });
-                is_moving || must_leave && context.successor(name, me).is_some()
+                let must_leave = desired_state(view.gossip, name)
+                    .is_some_and(|desired| reason.applies_to(me, &desired, view));
+                is_moving || (must_leave && context.successor(name, me).is_some())
             });
-            if local_agents.is_empty() {
-                self.is_published = true;
-                if self.moved > 0 {
-                    out.event(EventKind::Drained { moved: self.moved });
-                }
-                return out.internal_event(InternalEvent::HandedOver);
-            }
         }
+
         if local_agents.is_empty() {
-            if !self.is_published {
-                self.is_published = true;
-                out.event(EventKind::Drained { moved: self.moved });
-            }
+            self.publish_end(out);
             return;
         }
         self.is_published = false;
-        let is_late = self.is_late(now);
-        let candidates: Vec<_> =
-            context.candidates().into_iter().filter(|candidate| candidate.node != me).collect();
+
+        let mut candidates = context.candidates();
+        candidates.retain(|candidate| candidate.node != me);
+
+        // A drain moves only a few agents at a time, until its deadline.
+        let is_throttled = !is_late && matches!(self.until, EvacuationDeadline::Drain(_));
         for (name, phase) in local_agents {
             let moving_count = outgoing.evacuation_count() + self.stopping.len();
-            if moving_count >= Self::MAX_CONCURRENT
-                && !is_late
-                && matches!(self.until, EvacuationDeadline::Drain(_))
-            {
+            if is_throttled && moving_count >= Self::MAX_CONCURRENT {
                 return;
             }
-            let is_busy = self.stopping.contains(name) || self.retries.contains_key(name);
-            let has_hand_off = outgoing.get(name).is_some();
-            // Only the target can end a hand-off once it may run the agent.
-            let must_wait =
-                if is_late { outgoing.may_run_at_target(name) } else { is_busy || has_hand_off };
+
+            let must_wait = if is_late {
+                // Only the target can end a hand-off once it may run the agent.
+                outgoing.may_run_at_target(name)
+            } else {
+                self.stopping.contains(name)
+                    || self.retries.contains_key(name)
+                    || outgoing.get(name).is_some()
+            };
             if !must_wait {
                 self.evacuate(name, phase, &candidates, outgoing, context, out);
             }
+        }
+    }
+
+    /// Reports, once, that no agent is left to move. A hand-over that moved nothing records no
+    /// event.
+    fn publish_end(&mut self, out: &mut Outbox) {
+        if self.is_published {
+            return;
+        }
+        self.is_published = true;
+
+        let is_hand_over = matches!(self.until, EvacuationDeadline::HandOver(..));
+        if self.moved > 0 || !is_hand_over {
+            out.event(EventKind::Drained { moved: self.moved });
+        }
+        if is_hand_over {
+            out.internal_event(InternalEvent::HandedOver);
         }
     }
 
@@ -227,6 +262,7 @@ impl Evacuation {
         let stopping_count = self.stopping.len();
         let local_names: BTreeSet<&Name> = local_agents.iter().map(|(name, _)| *name).collect();
         self.stopping.retain(|name| local_names.contains(name));
+
         let stopped_count = u32::try_from(stopping_count - self.stopping.len()).unwrap_or(u32::MAX);
         self.moved = self.moved.saturating_add(stopped_count);
     }
@@ -245,36 +281,53 @@ impl Evacuation {
         let now = view.now;
         let me = outgoing.me;
         let is_late = self.is_late(now);
-        let Some(desired) = desired_state(view.gossip, name) else { return };
         let is_leaving = matches!(self.until, EvacuationDeadline::Leave(_));
-        let travels_along = is_leaving && travels_from(me, &desired, view);
-        let to = context.choose(name, candidates).filter(|_| !travels_along);
-        let supports_hand_off = to.is_some_and(|to| moves_by_hand_off(name, me, to, view));
-        // The agent runs elsewhere, and the instance here finishes its requests.
+        let Some(desired) = desired_state(view.gossip, name) else { return };
+
+        // These phases end by themselves. A replaced instance only finishes its requests, while
+        // the agent already runs elsewhere.
         let is_replaced = phase == AgentPhase::Migrating && outgoing.get(name).is_none();
         let ends_soon = phase == AgentPhase::Arriving || is_replaced;
         if phase == AgentPhase::Stopping || (ends_soon && !is_late) {
             return;
         }
+
+        // An agent whose snapshots fail cannot take its data along, so it stays if it can.
         let failure = snapshot_failure(me, name, view);
-        if let Some(reason) = failure.clone().filter(|_| !is_leaving) {
-            return self.schedule_retry(now, name.clone(), reason);
+        if !is_leaving && let Some(reason) = &failure {
+            self.schedule_retry(now, name.clone(), reason.clone());
+            return;
         }
-        let cannot_move = is_leaving && (to.is_none() || failure.is_some());
-        // The agent is stopped without a hand-off if the deadline has passed, if a leaving node
-        // cannot move it, or if it has no hand-off and either can restart elsewhere or need not
-        // run.
-        if is_late || cannot_move || !supports_hand_off && (to.is_some() || !desired.intent.run) {
-            self.stopping.insert(name.clone());
-            out.internal_event(InternalEvent::AgentReleased(name.clone()));
-        } else if let Some(to) = to.filter(|_| supports_hand_off) {
-            if phase == AgentPhase::Running && outgoing.len() < Self::MAX_CONCURRENT {
-                let cause = HandOffCause::Evacuated(self.until.cause());
-                outgoing.begin(now, name, to, cause, view, out);
+
+        let travels_along = is_leaving && travels_from(me, &desired, view);
+        let target = if travels_along { None } else { context.choose(name, candidates) };
+
+        // Waiting is no option after the deadline, or on a leaving node that cannot move the agent.
+        let cannot_move = target.is_none() || failure.is_some();
+        if is_late || (is_leaving && cannot_move) {
+            self.release(name, out);
+            return;
+        }
+
+        match target {
+            Some(to) if moves_by_hand_off(name, me, to, view) => {
+                if phase == AgentPhase::Running && outgoing.len() < Self::MAX_CONCURRENT {
+                    let cause = HandOffCause::Evacuated(self.until.cause());
+                    outgoing.begin(now, name, to, cause, view, out);
+                }
             }
-        } else {
-            self.schedule_retry(now, name.clone(), "no eligible computer".to_owned());
+            None if desired.intent.run => {
+                self.schedule_retry(now, name.clone(), "no eligible computer".to_owned());
+            }
+            // The agent can restart elsewhere, or need not run at all.
+            _ => self.release(name, out),
         }
+    }
+
+    /// Stops an agent on this node without a hand-off.
+    fn release(&mut self, name: &Name, out: &mut Outbox) {
+        self.stopping.insert(name.clone());
+        out.internal_event(InternalEvent::AgentReleased(name.clone()));
     }
 }
 

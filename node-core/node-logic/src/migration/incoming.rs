@@ -1,4 +1,9 @@
 //! Target side of hand-offs.
+//!
+//! A hand-off moves a running agent from a source node to this node. If this node accepts the
+//! offer, it starts a second instance, asks for the state once that instance is ready, and confirms
+//! the move when the instance runs. The source polls for the status throughout, so a lost reply is
+//! simply sent again. The source side is in `outgoing`.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -32,8 +37,16 @@ pub(super) struct HandOffOffer {
     pub(super) name: Name,
     /// Epoch of the instance at the source.
     pub(super) epoch: Epoch,
+    /// Generation of the intent for which the instance at the source was started.
     pub(super) generation: u64,
     pub(super) cause: MoveCause,
+}
+
+/// Identifies a hand-off. The id alone is not enough, because each source chooses its own ids.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct HandOffKey {
+    from: NodeId,
+    id: TransferId,
 }
 
 /// Incoming hand-off of an agent.
@@ -52,6 +65,17 @@ struct IncomingHandOff {
     stage: IncomingStage,
     /// Time of the last message from the source.
     last_message: Instant,
+}
+
+impl IncomingHandOff {
+    fn is_for(&self, name: &Name, epoch: Epoch) -> bool {
+        self.name == *name && self.epoch == epoch
+    }
+
+    /// Whether some of the state is still missing. Only then can the hand-off be cancelled.
+    fn awaits_state(&self) -> bool {
+        !matches!(self.stage, IncomingStage::Restoring)
+    }
 }
 
 #[derive(Debug)]
@@ -73,14 +97,25 @@ pub(super) struct ReceivedState {
     pub(super) state: AgentState,
 }
 
+/// Result of passing a chunk of a state to the incoming hand-offs.
+#[derive(Debug)]
+pub(super) enum ChunkOutcome {
+    /// The chunk belongs to no hand-off, so it may be part of another kind of transfer.
+    Unrelated,
+    /// The chunk belongs to a hand-off, and the caller has nothing left to do.
+    Handled,
+    /// The chunk completed this state, which the instance now restores.
+    Restoring(ReceivedState),
+}
+
 /// Incoming hand-offs, and the results of recent ones.
 #[derive(Debug)]
 pub(super) struct IncomingHandOffs {
     me: NodeId,
-    hand_offs: BTreeMap<(NodeId, TransferId), IncomingHandOff>,
+    hand_offs: BTreeMap<HandOffKey, IncomingHandOff>,
     /// Final messages of recent hand-offs, the oldest first. They are sent again if the source asks
     /// for the status.
-    ended: VecDeque<((NodeId, TransferId), MigrationMessage)>,
+    ended: VecDeque<(HandOffKey, MigrationMessage)>,
 }
 
 impl IncomingHandOffs {
@@ -99,9 +134,8 @@ impl IncomingHandOffs {
 
     /// Returns the node that hands an agent over to the instance with this epoch.
     pub(super) fn source(&self, name: &Name, epoch: Epoch) -> Option<NodeId> {
-        let mut hand_offs = self.hand_offs.values();
-        let incoming = hand_offs.find(|incoming| incoming.name == *name && incoming.epoch == epoch);
-        incoming.map(|incoming| incoming.from)
+        let incoming = self.hand_offs.values().find(|incoming| incoming.is_for(name, epoch))?;
+        Some(incoming.from)
     }
 
     /// Returns the reason why this node rejects an agent; `None` if it accepts.
@@ -119,31 +153,41 @@ impl IncomingHandOffs {
         if is_closed {
             return Some("the computer accepts no agents".to_owned());
         }
+
         let intent = &desired.intent;
         let is_movable = desired.spec.hands_over_state() || desired.spec.may_overlap();
         if !intent.run || intent.generation > generation || !is_movable {
             return Some("a newer request replaced the move".to_owned());
         }
+
         // A hand-off would give the data to the new version without a way back.
         let update = Update::of(view.gossip, &desired.spec.name);
         if desired.spec.data.is_some() && update.is_some_and(|update| update.is_on_trial(name)) {
             return Some("the agent is being updated".to_owned());
         }
+
         if self.hand_offs.len() >= Self::CAPACITY {
             return Some("too many agents are moving to the computer".to_owned());
         }
+
         let is_arriving = self.hand_offs.values().any(|incoming| incoming.name == *name);
         if is_arriving || status_of(view.gossip, self.me, name).is_some() {
             return Some("the computer already runs the agent".to_owned());
         }
+
         let candidates = context.candidates();
         let own_candidate = candidates.iter().find(|candidate| candidate.node == self.me)?;
-        let reasons = exclusions_of(view, &desired, own_candidate);
-        let reasons: Vec<String> = reasons.iter().map(ToString::to_string).collect();
-        (!reasons.is_empty()).then(|| reasons.join("; "))
+        let exclusions = exclusions_of(view, &desired, own_candidate);
+        if exclusions.is_empty() {
+            return None;
+        }
+
+        let reasons: Vec<String> = exclusions.iter().map(ToString::to_string).collect();
+        Some(reasons.join("; "))
     }
 
-    /// Handles an offer of an agent.
+    /// Accepts or rejects the offer of an agent. `is_closed` tells that this node is draining or
+    /// leaving.
     pub(super) fn on_offer(
         &mut self,
         from: NodeId,
@@ -154,15 +198,23 @@ impl IncomingHandOffs {
     ) {
         let HandOffOffer { id, name, epoch, generation, cause } = offer;
         let now = context.view.now;
-        if self.hand_offs.contains_key(&(from, id)) || self.ended(from, id).is_some() {
-            return self.on_ask(now, from, id, out);
+        let key = HandOffKey { from, id };
+
+        // The source repeats its offer until the instance is ready, as a request for the status.
+        if self.hand_offs.contains_key(&key) || self.final_message(key).is_some() {
+            self.on_ask(now, from, id, out);
+            return;
         }
         if let Some(reason) = self.refusal(&name, generation, is_closed, context) {
-            return self.end((from, id), MigrationMessage::Failed { id, reason }, out);
+            self.end(key, MigrationMessage::Failed { id, reason }, out);
+            return;
         }
+
+        // The new instance needs a higher epoch than the instance at the source to win the name.
         out.observe_epoch(now, epoch, from);
         let epoch = out.epoch(now);
         out.internal_event(InternalEvent::Arrives(name.clone(), epoch, generation));
+
         let incoming = IncomingHandOff {
             from,
             restores_state: supports_hand_off(&name, context.view),
@@ -174,13 +226,14 @@ impl IncomingHandOffs {
             stage: IncomingStage::Warming,
             last_message: now.at,
         };
-        self.hand_offs.insert((from, id), incoming);
+        self.hand_offs.insert(key, incoming);
         send(from, MigrationMessage::Accept { id }, out);
     }
 
     /// Replies with the status of a hand-off.
     pub(super) fn on_ask(&mut self, now: Now, from: NodeId, id: TransferId, out: &mut Outbox) {
-        if let Some(incoming) = self.hand_offs.get_mut(&(from, id)) {
+        let key = HandOffKey { from, id };
+        if let Some(incoming) = self.hand_offs.get_mut(&key) {
             incoming.last_message = now.at;
             let response = match &incoming.stage {
                 IncomingStage::Warming => MigrationMessage::Accept { id },
@@ -191,19 +244,21 @@ impl IncomingHandOffs {
                 // The result follows as soon as it is known.
                 IncomingStage::Restoring => return,
             };
-            return send(from, response, out);
+            send(from, response, out);
+            return;
         }
-        let response = self.ended(from, id).cloned().unwrap_or_else(|| MigrationMessage::Failed {
-            id,
-            reason: "Covey restarted there and has no record of this transfer".to_owned(),
-        });
+
+        let response = match self.final_message(key) {
+            Some(message) => message.clone(),
+            None => MigrationMessage::Failed {
+                id,
+                reason: "Covey restarted there and has no record of this transfer".to_owned(),
+            },
+        };
         send(from, response, out);
     }
 
-    /// Handles a chunk of a state.
-    ///
-    /// Returns a flag that is `true` if the transfer belongs to a hand-off, and the state once it
-    /// is complete and is being restored.
+    /// Handles a chunk of a state, and passes the state to the instance once it is complete.
     pub(super) fn on_chunk(
         &mut self,
         now: Now,
@@ -211,42 +266,46 @@ impl IncomingHandOffs {
         id: TransferId,
         chunk: Chunk<'_>,
         out: &mut Outbox,
-    ) -> (bool, Option<ReceivedState>) {
-        let Some(incoming) = self.hand_offs.get_mut(&(from, id)) else { return (false, None) };
+    ) -> ChunkOutcome {
+        let key = HandOffKey { from, id };
+        let Some(incoming) = self.hand_offs.get_mut(&key) else { return ChunkOutcome::Unrelated };
         incoming.last_message = now.at;
-        let IncomingStage::Warm(receiving) = &mut incoming.stage else { return (true, None) };
-        match receiving.append_chunk(chunk.at, chunk.total, chunk.bytes) {
+        let IncomingStage::Warm(receiving) = &mut incoming.stage else {
+            return ChunkOutcome::Handled;
+        };
+
+        let state = match receiving.append_chunk(chunk.at, chunk.total, chunk.bytes) {
+            ChunkResult::Whole(state) => state,
             ChunkResult::Part(bytes) => {
                 send(from, MigrationMessage::Ack { id, bytes }, out);
-                (true, None)
+                return ChunkOutcome::Handled;
             }
             ChunkResult::TooLong => {
-                self.discard((from, id), "the state is too large", out);
-                (true, None)
+                self.discard(key, "the state is too large", out);
+                return ChunkOutcome::Handled;
             }
-            ChunkResult::Whole(state) => {
-                incoming.stage = IncomingStage::Restoring;
-                let IncomingHandOff { name, epoch, generation, .. } = &*incoming;
-                let name = name.clone();
-                let epoch = *epoch;
-                let generation = *generation;
-                out.internal_event(InternalEvent::Arrived(name.clone(), epoch));
-                if !incoming.restores_state {
-                    return (true, None);
-                }
-                out.effect(Effect::RestoreAgent {
-                    name: name.clone(),
-                    epoch,
-                    state: Some(state.clone()),
-                });
-                (true, Some(ReceivedState { name, epoch, generation, state }))
-            }
+        };
+
+        incoming.stage = IncomingStage::Restoring;
+        let name = incoming.name.clone();
+        let epoch = incoming.epoch;
+        out.internal_event(InternalEvent::Arrived(name.clone(), epoch));
+        if !incoming.restores_state {
+            return ChunkOutcome::Handled;
         }
+
+        out.effect(Effect::RestoreAgent { name: name.clone(), epoch, state: Some(state.clone()) });
+        ChunkOutcome::Restoring(ReceivedState {
+            name,
+            epoch,
+            generation: incoming.generation,
+            state,
+        })
     }
 
     /// Notifies the source that the host has started the instance, which now waits for its state.
     pub(super) fn on_ready(&mut self, now: Now, name: &Name, epoch: Epoch, out: &mut Outbox) {
-        if let Some(((from, id), incoming)) = self.find(name, epoch)
+        if let Some((HandOffKey { from, id }, incoming)) = self.find(name, epoch)
             && matches!(incoming.stage, IncomingStage::Warming)
         {
             incoming.ready_at = Some(now.at);
@@ -256,6 +315,8 @@ impl IncomingHandOffs {
     }
 
     /// Completes the hand-off of an instance that runs now, and records the move.
+    ///
+    /// `version` is the version of this node's records that contains the agent.
     pub(super) fn on_instance_running(
         &mut self,
         now: Now,
@@ -265,31 +326,38 @@ impl IncomingHandOffs {
         out: &mut Outbox,
     ) {
         let to = self.me;
-        if let (Some(((from, id), incoming)), Some(version)) = (self.find(name, epoch), version) {
+        let Some((key, incoming)) = self.find(name, epoch) else { return };
+        let Some(version) = version else { return };
+
+        let downtime_ms = if incoming.restores_state {
+            incoming.ready_at.map(|at| now.at.since(at).saturating_millis())
+        } else {
             // A service without a state runs at the source until this instance does.
-            let downtime_ms = if incoming.restores_state {
-                incoming.ready_at.map(|at| now.at.since(at).saturating_millis())
-            } else {
-                Some(0)
-            };
-            let cause = incoming.cause;
-            out.event(EventKind::AgentMoved { name: name.clone(), from, to, cause, downtime_ms });
-            self.hand_offs.remove(&(from, id));
-            self.end((from, id), MigrationMessage::Done { id, version }, out);
-        }
+            Some(0)
+        };
+        out.event(EventKind::AgentMoved {
+            name: name.clone(),
+            from: key.from,
+            to,
+            cause: incoming.cause,
+            downtime_ms,
+        });
+
+        self.hand_offs.remove(&key);
+        self.end(key, MigrationMessage::Done { id: key.id, version }, out);
     }
 
     /// Fails the hand-off of an instance that ended, or was told to stop, before it ran.
     pub(super) fn on_failed(&mut self, name: &Name, epoch: Epoch, reason: &str, out: &mut Outbox) {
-        if let Some(((from, id), _)) = self.find(name, epoch) {
-            self.hand_offs.remove(&(from, id));
-            self.end((from, id), MigrationMessage::Failed { id, reason: reason.to_owned() }, out);
-        }
+        let Some((key, _)) = self.find(name, epoch) else { return };
+
+        self.hand_offs.remove(&key);
+        self.end(key, MigrationMessage::Failed { id: key.id, reason: reason.to_owned() }, out);
     }
 
     /// Ends a hand-off that the source withdrew.
     pub(super) fn on_cancel(&mut self, from: NodeId, id: TransferId, out: &mut Outbox) {
-        self.discard((from, id), "the move was cancelled", out);
+        self.discard(HandOffKey { from, id }, "the move was cancelled", out);
     }
 
     /// Ends the incomplete hand-offs from a node that is down.
@@ -308,74 +376,73 @@ impl IncomingHandOffs {
 
     /// Ends incomplete hand-offs whose source is silent.
     pub(super) fn on_timeout(&mut self, now: Now, out: &mut Outbox) {
-        let is_silent = |incoming: &IncomingHandOff| {
-            now.at.since(incoming.last_message) >= Self::SOURCE_TIMEOUT
-        };
-        self.discard_where(is_silent, "the state did not arrive in time", out);
+        self.discard_where(
+            |incoming| now.at.since(incoming.last_message) >= Self::SOURCE_TIMEOUT,
+            "the state did not arrive in time",
+            out,
+        );
     }
 
     /// Returns the time at which [`Self::on_timeout`] is due.
     pub(super) fn next_timeout(&self) -> Option<Instant> {
-        let waiting = self
-            .hand_offs
+        self.hand_offs
             .values()
-            .filter(|incoming| !matches!(incoming.stage, IncomingStage::Restoring));
-        waiting.map(|incoming| incoming.last_message + Self::SOURCE_TIMEOUT).min()
+            .filter(|incoming| incoming.awaits_state())
+            .map(|incoming| incoming.last_message + Self::SOURCE_TIMEOUT)
+            .min()
     }
 
+    /// Cancels the incomplete hand-offs that match `predicate`.
     fn discard_where(
         &mut self,
         predicate: impl Fn(&IncomingHandOff) -> bool,
         reason: &str,
         out: &mut Outbox,
     ) {
-        let keys = self.hand_offs.iter().filter(|(_, incoming)| predicate(incoming));
-        let keys: Vec<_> = keys.map(|(key, _)| *key).collect();
+        let keys: Vec<HandOffKey> = self
+            .hand_offs
+            .iter()
+            .filter(|(_, incoming)| predicate(incoming))
+            .map(|(key, _)| *key)
+            .collect();
+
         for key in keys {
             self.discard(key, reason, out);
         }
     }
 
     /// Cancels a hand-off, unless the instance has received its whole state already.
-    fn discard(&mut self, key: (NodeId, TransferId), reason: &str, out: &mut Outbox) {
-        let awaits_state =
-            |incoming: &&IncomingHandOff| !matches!(incoming.stage, IncomingStage::Restoring);
-        let Some(incoming) = self.hand_offs.get(&key).filter(awaits_state) else { return };
+    fn discard(&mut self, key: HandOffKey, reason: &str, out: &mut Outbox) {
+        let Some(incoming) = self.hand_offs.get(&key) else { return };
+        if !incoming.awaits_state() {
+            return;
+        }
+
         out.internal_event(InternalEvent::ArrivalCancelled(incoming.name.clone(), incoming.epoch));
         self.hand_offs.remove(&key);
-        self.end(key, MigrationMessage::Failed { id: key.1, reason: reason.to_owned() }, out);
+        self.end(key, MigrationMessage::Failed { id: key.id, reason: reason.to_owned() }, out);
     }
 
     /// Sends the final message of a hand-off, and remembers it for later status requests.
-    fn end(
-        &mut self,
-        key: (NodeId, TransferId),
-        final_message: MigrationMessage,
-        out: &mut Outbox,
-    ) {
-        send(key.0, final_message.clone(), out);
+    fn end(&mut self, key: HandOffKey, final_message: MigrationMessage, out: &mut Outbox) {
+        send(key.from, final_message.clone(), out);
+
         self.ended.push_back((key, final_message));
         if self.ended.len() > Self::ENDED_CAPACITY {
             self.ended.pop_front();
         }
     }
 
-    fn ended(&self, from: NodeId, id: TransferId) -> Option<&MigrationMessage> {
-        self.ended
-            .iter()
-            .rev()
-            .find(|(key, _)| *key == (from, id))
-            .map(|(_, final_message)| final_message)
+    /// Returns the message with which a recent hand-off ended.
+    fn final_message(&self, key: HandOffKey) -> Option<&MigrationMessage> {
+        let (_, message) = self.ended.iter().rev().find(|(ended_key, _)| *ended_key == key)?;
+        Some(message)
     }
 
-    fn find(
-        &mut self,
-        name: &Name,
-        epoch: Epoch,
-    ) -> Option<((NodeId, TransferId), &mut IncomingHandOff)> {
-        let is_instance =
-            |incoming: &IncomingHandOff| incoming.name == *name && incoming.epoch == epoch;
-        let entry = self.hand_offs.iter_mut().find(|(_, incoming)| is_instance(incoming))?;
-        Some((*entry.0, entry.1))
+    /// Returns the hand-off that started the local instance with this epoch.
+    fn find(&mut self, name: &Name, epoch: Epoch) -> Option<(HandOffKey, &mut IncomingHandOff)> {
+        let (key, incoming) =
+            self.hand_offs.iter_mut().find(|(_, incoming)| incoming.is_for(name, epoch))?;
+        Some((*key, incoming))
     }
 }

@@ -1,4 +1,9 @@
 //! State transitions of the migration service.
+//!
+//! The node passes messages, internal events and timeouts to [`Migration`], which forwards them to
+//! its parts: hand-offs in both directions, copies of snapshots, and conflicting states. New moves
+//! start only in [`Migration::advance`]. During an *evacuation* (a drain, a graceful leave or a
+//! hand-over) the node gives up its agents and accepts none.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -12,16 +17,18 @@ use covey_types::{
 use crate::{
     gossip::GossipState,
     membership::Membership,
-    message::MigrationMessage,
+    message::{MigrationMessage, TransferId},
     migration::{
         MigrationContext,
         copies::{SnapshotCopies, newest_snapshot},
         drain::{Evacuation, EvacuationDeadline, HandOverReason},
-        incoming::IncomingHandOffs,
-        outgoing::{HandOffCause, OutgoingHandOffs},
+        incoming::{ChunkOutcome, HandOffOffer, IncomingHandOffs, ReceivedState},
+        outgoing::{EndedHandOff, HandOffCause, OutgoingHandOffs},
         queue::{NewNodeChecks, PlannedMoves},
         returns::Returns,
+        senders::is_authorised,
         state_conflicts::StateConflicts,
+        transfer::{Chunk, send},
     },
     outbox::{InternalEvent, Liveness, Outbox},
     records::{
@@ -39,8 +46,9 @@ pub struct Migration {
     incoming: IncomingHandOffs,
     copies: SnapshotCopies,
     state_conflicts: StateConflicts,
-    /// Agents on this node that are pinned to another.
+    /// Agents on this node that wait for their hand-off to the node to which they are pinned.
     pinned_elsewhere: BTreeMap<Name, NodeId>,
+    /// Drain, leave or hand-over in progress.
     evacuation: Option<Evacuation>,
     new_node_checks: NewNodeChecks,
     returns: Returns,
@@ -120,14 +128,19 @@ impl Migration {
     /// Returns `true` if every live node that recently took an agent over has published it.
     #[must_use]
     pub fn all_targets_published(&self, gossip: &GossipState, membership: &Membership) -> bool {
-        let has_open_hand_offs = self.outgoing.len() > 0;
-        !has_open_hand_offs
-            && gossip.records_of(self.me).all(|(_, value)| {
-                let NodeRecord::Forwarding(ForwardingRecord { to, version }) = value else {
-                    return true;
-                };
-                !membership.is_present(*to) || gossip.agent_records_version(*to) >= Some(*version)
-            })
+        if self.outgoing.len() > 0 {
+            return false;
+        }
+
+        for (_, record) in gossip.records_of(self.me) {
+            let NodeRecord::Forwarding(ForwardingRecord { to, version }) = record else { continue };
+            let has_published = gossip.agent_records_version(*to) >= Some(*version);
+            if membership.is_present(*to) && !has_published {
+                return false;
+            }
+        }
+
+        true
     }
 
     /// Handles an event of another service.
@@ -139,6 +152,7 @@ impl Migration {
         out: &mut Outbox,
     ) {
         self.dirty = true;
+
         match event {
             InternalEvent::AgentAwaitsState(name, epoch) => {
                 self.copies.on_instance_start(name, *epoch, view, out);
@@ -191,12 +205,16 @@ impl Migration {
             status_of(view.gossip, self.me, name).is_some_and(|status| status.epoch == epoch);
         let supports_hand_off =
             desired_state(view.gossip, name).is_some_and(|desired| desired.spec.handoff.state);
-        if is_local_instance && supports_hand_off && !self.outgoing.may_run_at_target(name) {
-            let own_snapshot =
-                self.copies.get(name).filter(|snapshot| snapshot.version.epoch == epoch);
-            let state = own_snapshot.map(|snapshot| snapshot.state.clone());
-            self.state_conflicts.on_lost(name, epoch, winner, state);
+        if !is_local_instance || !supports_hand_off || self.outgoing.may_run_at_target(name) {
+            return;
         }
+
+        let state = self
+            .copies
+            .get(name)
+            .filter(|snapshot| snapshot.version.epoch == epoch)
+            .map(|snapshot| snapshot.state.clone());
+        self.state_conflicts.on_lost(name, epoch, winner, state);
     }
 
     /// Ends a hand-off whose target already runs the agent, as its confirmation was lost.
@@ -207,9 +225,12 @@ impl Migration {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        if self.outgoing.get(name).is_some_and(|outgoing| outgoing.to == node)
-            && status_of(view.gossip, node, name)
-                .is_some_and(|status| status.phase == AgentPhase::Running)
+        if self.hand_off_target(name) != Some(node) {
+            return;
+        }
+
+        if let Some(status) = status_of(view.gossip, node, name)
+            && status.phase == AgentPhase::Running
         {
             self.outgoing.on_overtaken(name, view, out);
         }
@@ -221,6 +242,7 @@ impl Migration {
         self.copies.on_node_down(node);
         self.state_conflicts.on_node_down(node);
         self.incoming.on_node_down(node, out);
+
         let has_newer_snapshot = |name: &Name, epoch: Epoch| {
             newest_snapshot(name, view).is_some_and(|(version, _)| version.epoch > epoch)
         };
@@ -235,28 +257,33 @@ impl Migration {
             self.pinned_elsewhere.remove(name);
             return;
         };
-        let spec = desired.spec;
+
         let intent = &desired.intent;
         if let Some(pin) = intent.pin {
             self.outgoing.on_pinned(name, pin, out);
         }
-        match intent.pin.filter(|pin| *pin != self.me) {
-            Some(to)
-                if (spec.hands_over_state() || spec.may_overlap())
-                    && intent.run
-                    && status.generation == intent.generation =>
-            {
-                self.pinned_elsewhere.insert(name.clone(), to);
-            }
-            Some(_) | None => drop(self.pinned_elsewhere.remove(name)),
+
+        let is_movable = desired.spec.hands_over_state() || desired.spec.may_overlap();
+        let is_current = intent.run && status.generation == intent.generation;
+        if let Some(to) = intent.pin
+            && to != self.me
+            && is_movable
+            && is_current
+        {
+            self.pinned_elsewhere.insert(name.clone(), to);
+        } else {
+            self.pinned_elsewhere.remove(name);
         }
     }
 
     /// Lets agents move to nodes that joined during a freeze, once placement resumes.
     fn on_freeze(&mut self, now: Now, view: LocalView<'_>) {
-        if freeze_of(view.gossip).is_none() {
-            let others = view.roster.iter().map(|(node, _)| node).filter(|node| *node != self.me);
-            for node in others.filter(|node| view.membership.is_present(*node)) {
+        if freeze_of(view.gossip).is_some() {
+            return;
+        }
+
+        for (node, _) in view.roster.iter() {
+            if node != self.me && view.membership.is_present(node) {
                 self.new_node_checks.on_node_available(now, node);
                 self.returns.on_node_available(node, view);
             }
@@ -274,14 +301,17 @@ impl Migration {
             }
             return;
         }
-        let until = drain_until.filter(|_| cordoned).map(EvacuationDeadline::Drain);
-        let old_until = self.evacuation.as_ref().map(Evacuation::until);
+
         // A leave or a hand-over takes precedence over a drain.
-        if old_until.is_some_and(|deadline| !matches!(deadline, EvacuationDeadline::Drain(_)))
-            || old_until == until
-        {
+        if self.is_leaving_or_handing_over() {
             return;
         }
+
+        let until = if cordoned { drain_until.map(EvacuationDeadline::Drain) } else { None };
+        if until == self.evacuation_deadline() {
+            return;
+        }
+
         self.evacuation = until.map(Evacuation::new);
         if until.is_some() {
             self.incoming.close(out);
@@ -309,8 +339,18 @@ impl Migration {
 
     /// Returns `true` from [`Self::hand_over`] to [`Self::end_hand_over`].
     fn is_handing_over(&self) -> bool {
-        let until = self.evacuation.as_ref().map(Evacuation::until);
-        matches!(until, Some(EvacuationDeadline::HandOver(..)))
+        matches!(self.evacuation_deadline(), Some(EvacuationDeadline::HandOver(..)))
+    }
+
+    /// Returns `true` during any evacuation other than a drain.
+    fn is_leaving_or_handing_over(&self) -> bool {
+        self.evacuation_deadline()
+            .is_some_and(|deadline| !matches!(deadline, EvacuationDeadline::Drain(_)))
+    }
+
+    /// Returns the kind and the deadline of the evacuation in progress.
+    fn evacuation_deadline(&self) -> Option<EvacuationDeadline> {
+        self.evacuation.as_ref().map(Evacuation::until)
     }
 
     /// Accepts agents again after a hand-over, or continues the drain that it interrupted.
@@ -332,17 +372,22 @@ impl Migration {
         out: &mut Outbox,
     ) {
         let view = context.view;
-        if !super::senders::is_authorised(from, self.me, &message, view) {
+        if !is_authorised(from, self.me, &message, view) {
             return;
         }
+
         self.dirty = true;
-        if self.outgoing.on_move(now, from, &message, out) {
+        let is_reply_to_hand_off = self.outgoing.on_move(now, from, &message, out);
+        if is_reply_to_hand_off {
             return;
         }
+
         match message {
             MigrationMessage::Offer { id, name, epoch, generation, cause } => {
                 let cause = cause.unwrap_or(MoveCause::Placement);
-                // The offer may have overtaken the verdict of the trial; the source repeats it.
+
+                // The source waits for the trial of an update to end, but its offer may arrive
+                // before the result of the trial. Ignore the offer for now; the source repeats it.
                 let is_early = cause == MoveCause::Requested
                     && is_on_trial(&name, view)
                     && status_of(view.gossip, self.me, &name).is_none();
@@ -350,20 +395,11 @@ impl Migration {
                     return;
                 }
 
-                let offer = super::incoming::HandOffOffer { id, name, epoch, generation, cause };
+                let offer = HandOffOffer { id, name, epoch, generation, cause };
                 self.incoming.on_offer(from, offer, self.is_closed(), context, out);
             }
             MigrationMessage::Chunk { id, at, total, bytes } => {
-                let chunk = super::transfer::Chunk { at, total, bytes: &bytes.0 };
-                let (is_hand_off, arrival) = self.incoming.on_chunk(now, from, id, chunk, out);
-                if !is_hand_off {
-                    self.copies.on_chunk(from, id, chunk, view, out);
-                    self.state_conflicts.on_chunk(from, id, chunk, view, out);
-                }
-                if let Some(arrival) = arrival {
-                    let super::incoming::ReceivedState { name, epoch, generation, state } = arrival;
-                    self.copies.store_snapshot(&name, epoch, generation, state, view, out);
-                }
+                self.on_chunk(now, from, id, Chunk { at, total, bytes: &bytes.0 }, view, out);
             }
             MigrationMessage::Ask { id } => self.incoming.on_ask(now, from, id, out),
             MigrationMessage::Cancel { id } => self.incoming.on_cancel(from, id, out),
@@ -385,9 +421,31 @@ impl Migration {
             // No outgoing hand-off has this id any more, so the target must stop its second
             // instance.
             MigrationMessage::Accept { id } | MigrationMessage::Ready { id } => {
-                crate::migration::transfer::send(from, MigrationMessage::Cancel { id }, out);
+                send(from, MigrationMessage::Cancel { id }, out);
             }
             MigrationMessage::Resend { .. } | MigrationMessage::Done { .. } => {}
+        }
+    }
+
+    /// Passes a chunk of a state to the hand-off, snapshot copy or merge to which it belongs.
+    fn on_chunk(
+        &mut self,
+        now: Now,
+        from: NodeId,
+        id: TransferId,
+        chunk: Chunk<'_>,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) {
+        match self.incoming.on_chunk(now, from, id, chunk, out) {
+            ChunkOutcome::Unrelated => {
+                self.copies.on_chunk(from, id, chunk, view, out);
+                self.state_conflicts.on_chunk(from, id, chunk, view, out);
+            }
+            ChunkOutcome::Handled => {}
+            ChunkOutcome::Restoring(ReceivedState { name, epoch, generation, state }) => {
+                self.copies.store_snapshot(&name, epoch, generation, state, view, out);
+            }
         }
     }
 
@@ -446,6 +504,7 @@ impl Migration {
         self.incoming.on_timeout(now, out);
         self.copies.on_timeout(now, view, out);
         self.state_conflicts.on_timeout(view, out);
+
         self.dirty = true;
         self.advance(now, context, out);
     }
@@ -453,27 +512,26 @@ impl Migration {
     /// Returns the time at which [`Self::on_timeout`] is due.
     #[must_use]
     pub fn next_timeout(&self, view: LocalView<'_>) -> Instant {
-        let move_timeouts = match &self.evacuation {
-            Some(evacuation) => [evacuation.next_timeout(view.now), None],
-            None => [
-                self.new_node_checks
-                    .next_timeout()
-                    .into_iter()
-                    .chain(self.returns.next_timeout())
-                    .min(),
-                self.planned.next_timeout(&self.outgoing, view),
-            ],
+        // Automatic moves pause during an evacuation, and so do their timers.
+        let next_move = match &self.evacuation {
+            Some(evacuation) => evacuation.next_timeout(view.now),
+            None => {
+                let timeouts = [
+                    self.new_node_checks.next_timeout(),
+                    self.returns.next_timeout(),
+                    self.planned.next_timeout(&self.outgoing, view),
+                ];
+                timeouts.into_iter().flatten().min()
+            }
         };
-        let transfer_timeouts = [
+
+        let timeouts = [
+            next_move,
             self.outgoing.next_timeout(),
             self.incoming.next_timeout(),
             self.state_conflicts.next_timeout(),
         ];
-        move_timeouts
-            .into_iter()
-            .chain(transfer_timeouts)
-            .flatten()
-            .fold(self.copies.next_timeout(), Instant::min)
+        timeouts.into_iter().flatten().fold(self.copies.next_timeout(), Instant::min)
     }
 
     /// Starts the migrations that are due, and publishes their progress.
@@ -482,27 +540,11 @@ impl Migration {
         if !std::mem::take(&mut self.dirty) {
             return;
         }
+
         for ended in self.outgoing.take_ended() {
-            match (ended.cause, ended.failure.clone()) {
-                (HandOffCause::Evacuated(_), _) => {
-                    if let Some(evacuation) = &mut self.evacuation {
-                        evacuation.on_ended(now, ended);
-                    }
-                }
-                (HandOffCause::Planned, Some(reason)) => self.planned.on_failed(ended.name, reason),
-                // An update has replaced the instance that was to move.
-                (HandOffCause::Requested, Some(_)) if is_on_trial(&ended.name, view) => {
-                    self.on_intent(&ended.name, view, out);
-                }
-                (
-                    HandOffCause::Planned
-                    | HandOffCause::Requested
-                    | HandOffCause::Joined
-                    | HandOffCause::Returned,
-                    _,
-                ) => {}
-            }
+            self.on_hand_off_ended(now, ended, view, out);
         }
+
         self.start_requested_moves(now, view, out);
         if let Some(evacuation) = &mut self.evacuation {
             evacuation.advance(now, self.me, &mut self.outgoing, context, out);
@@ -518,63 +560,96 @@ impl Migration {
             self.returns.advance(now, &mut self.outgoing, context, out);
             self.planned.advance(now, self.me, &mut self.outgoing, context, out);
         }
+
         self.publish_status(out);
+    }
+
+    /// Reports the result of an outgoing hand-off to the part that started it.
+    fn on_hand_off_ended(
+        &mut self,
+        now: Now,
+        ended: EndedHandOff,
+        view: LocalView<'_>,
+        out: &mut Outbox,
+    ) {
+        match ended.cause {
+            HandOffCause::Evacuated(_) => {
+                if let Some(evacuation) = &mut self.evacuation {
+                    evacuation.on_ended(now, ended);
+                }
+            }
+            HandOffCause::Planned => {
+                if let Some(reason) = ended.failure {
+                    self.planned.on_failed(ended.name, reason);
+                }
+            }
+            // An update has replaced the instance that was to move, so the move is queued again.
+            HandOffCause::Requested
+                if ended.failure.is_some() && is_on_trial(&ended.name, view) =>
+            {
+                self.on_intent(&ended.name, view, out);
+            }
+            HandOffCause::Requested | HandOffCause::Joined | HandOffCause::Returned => {}
+        }
     }
 
     /// Starts the hand-offs of the agents that a user pinned to another node.
     fn start_requested_moves(&mut self, now: Now, view: LocalView<'_>, out: &mut Outbox) {
-        let me = self.me;
-        let outgoing = &self.outgoing;
-        let has_no_instance = |name: &Name, to: NodeId| {
-            !view.membership.is_present(to) || status_of(view.gossip, to, name).is_none()
-        };
-        let ready_moves = self.pinned_elsewhere.extract_if(.., |name, to| {
-            let status = status_of(view.gossip, me, name);
+        for (name, to) in std::mem::take(&mut self.pinned_elsewhere) {
+            // An agent that has exited is dropped from the queue, because supervision places it on
+            // the pinned node.
+            let Some(status) = status_of(view.gossip, self.me, &name) else { continue };
+
             // The move waits until the agent runs, its update and an earlier hand-off have ended,
-            // and the pinned node has no earlier instance. An agent that has exited is dropped from
-            // the queue, because supervision places it on the pinned node.
-            status.is_none_or(|status| {
-                let runs = status.phase == AgentPhase::Running && !is_on_trial(name, view);
-                runs && outgoing.get(name).is_none() && has_no_instance(name, *to)
-            })
-        });
-        for (name, to) in ready_moves.collect::<Vec<_>>() {
-            let is_local = status_of(view.gossip, self.me, &name).is_some();
-            if is_local && !self.outgoing.begin(now, &name, to, HandOffCause::Requested, view, out)
-            {
+            // and the pinned node has no earlier instance.
+            let runs = status.phase == AgentPhase::Running && !is_on_trial(&name, view);
+            let is_moving = self.outgoing.get(&name).is_some();
+            let target_has_instance =
+                view.membership.is_present(to) && status_of(view.gossip, to, &name).is_some();
+            if !runs || is_moving || target_has_instance {
+                self.pinned_elsewhere.insert(name, to);
+                continue;
+            }
+
+            if !self.outgoing.begin(now, &name, to, HandOffCause::Requested, view, out) {
                 let reason = "the other computer is offline".to_owned();
                 out.event(EventKind::HandOverFailed { name, to, reason });
             }
         }
     }
 
+    /// Publishes the progress of the evacuation and of the rebalance plan, if it has changed.
     fn publish_status(&mut self, out: &mut Outbox) {
-        let evacuation = self.evacuation.as_ref();
-        let leaving = evacuation.is_some_and(|evacuation_state| {
-            !matches!(evacuation_state.until(), EvacuationDeadline::Drain(_))
-        });
-        let drained = evacuation.and_then(Evacuation::progress);
-        let departing = matches!(
-            evacuation.map(Evacuation::until),
-            Some(EvacuationDeadline::HandOver(HandOverReason::Departure, _))
-        );
-        let cause = evacuation.map(Evacuation::until).map(EvacuationDeadline::cause);
-        let status =
-            MigrationStatus { leaving, drained, plan: self.planned.progress(), departing, cause };
-        if status != self.published {
-            self.published = status.clone();
-            let value = (status != MigrationStatus::default())
-                .then(|| NodeRecord::Migration(Arc::new(status)));
-            out.publish_record(NodeRecordKey::Migration, value);
+        let deadline = self.evacuation_deadline();
+        let status = MigrationStatus {
+            leaving: self.is_leaving_or_handing_over(),
+            drained: self.evacuation.as_ref().and_then(Evacuation::progress),
+            plan: self.planned.progress(),
+            departing: matches!(
+                deadline,
+                Some(EvacuationDeadline::HandOver(HandOverReason::Departure, _))
+            ),
+            cause: deadline.map(EvacuationDeadline::cause),
+        };
+        if status == self.published {
+            return;
         }
+        self.published = status.clone();
+
+        // A node with nothing to report has no record.
+        let record = if status == MigrationStatus::default() {
+            None
+        } else {
+            Some(NodeRecord::Migration(Arc::new(status)))
+        };
+        out.publish_record(NodeRecordKey::Migration, record);
     }
 }
 
 /// Returns `true` if an instance has yet to pass the trial of an update.
 fn is_on_trial(name: &Name, view: LocalView<'_>) -> bool {
-    let desired = desired_state(view.gossip, name);
-    let update = desired.and_then(|desired| Update::of(view.gossip, &desired.spec.name));
-    update.is_some_and(|update| update.is_on_trial(name))
+    let Some(desired) = desired_state(view.gossip, name) else { return false };
+    Update::of(view.gossip, &desired.spec.name).is_some_and(|update| update.is_on_trial(name))
 }
 
 /// Returns the scheduling setting of a node.
@@ -582,6 +657,6 @@ fn is_on_trial(name: &Name, view: LocalView<'_>) -> bool {
 pub(crate) fn scheduling_of(view: LocalView<'_>, node: NodeId) -> Scheduling {
     match view.gossip.shared().get(&SharedKey::Scheduling(node)) {
         Some(SharedValue::Scheduling(scheduling)) => **scheduling,
-        Some(_) | None => Scheduling::default(),
+        _ => Scheduling::default(),
     }
 }

@@ -1,4 +1,9 @@
 //! Source side of hand-offs.
+//!
+//! A hand-off moves a running agent from this node to a target node in three stages: the target
+//! prepares a second instance, the agent here is suspended, and its state is sent. Until the last
+//! chunk has left, this node may give up and resume the agent. After that it has to wait for the
+//! target, which may already run the agent (V1). The target side is in `incoming`.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -56,6 +61,7 @@ impl HandOffCause {
 pub(super) struct OutgoingHandOff {
     id: TransferId,
     pub(super) to: NodeId,
+    /// Epoch of the instance on this node.
     epoch: Epoch,
     pub(super) cause: HandOffCause,
     state: HandedState,
@@ -65,6 +71,42 @@ pub(super) struct OutgoingHandOff {
     is_over: bool,
     /// Time of the next status request to the target.
     query_at: Instant,
+}
+
+impl OutgoingHandOff {
+    fn is_preparing(&self) -> bool {
+        matches!(self.stage, OutgoingStage::Preparing(_))
+    }
+
+    /// Whether the whole state has been sent, so that the target may be running the agent.
+    fn may_run_at_target(&self) -> bool {
+        matches!(&self.stage, OutgoingStage::Sending(sending) if sending.may_be_complete())
+    }
+
+    /// Returns the time of the next status request, or the deadline of the stage if it is earlier.
+    fn next_timeout(&self) -> Instant {
+        match self.stage {
+            OutgoingStage::Preparing(until) | OutgoingStage::Suspending(until) => {
+                until.min(self.query_at)
+            }
+            OutgoingStage::Sending(_) => self.query_at,
+        }
+    }
+
+    /// Returns the reason for giving up, if the deadline of the current stage has passed.
+    fn timeout_reason(&self, now: Instant) -> Option<&'static str> {
+        match self.stage {
+            OutgoingStage::Preparing(until) if until <= now => {
+                Some("the other computer did not prepare the agent in time")
+            }
+            OutgoingStage::Suspending(until) if until <= now => {
+                Some("the agent did not finish its calls in time")
+            }
+            OutgoingStage::Preparing(_)
+            | OutgoingStage::Suspending(_)
+            | OutgoingStage::Sending(_) => None,
+        }
+    }
 }
 
 /// State that an agent hands over.
@@ -93,6 +135,7 @@ enum OutgoingStage {
 pub(super) struct EndedHandOff {
     pub(super) name: Name,
     pub(super) cause: HandOffCause,
+    /// Reason why the agent did not move, if it did not.
     pub(super) failure: Option<String>,
 }
 
@@ -101,6 +144,7 @@ pub(super) struct EndedHandOff {
 pub(super) struct OutgoingHandOffs {
     pub(super) me: NodeId,
     hand_offs: BTreeMap<Name, OutgoingHandOff>,
+    /// Results that `take_ended` has yet to return.
     ended: Vec<EndedHandOff>,
     /// Expiry and agent name of each published forwarding record, the oldest first. Such a record
     /// names the new node of an agent (V6).
@@ -152,8 +196,7 @@ impl OutgoingHandOffs {
     /// Returns `true` if the target may have the whole state, and may therefore run the agent. From
     /// then on only the target can declare the hand-off failed (V1).
     pub(super) fn may_run_at_target(&self, name: &Name) -> bool {
-        let stage = self.hand_offs.get(name).map(|outgoing| &outgoing.stage);
-        matches!(stage, Some(OutgoingStage::Sending(sending)) if sending.may_be_complete())
+        self.hand_offs.get(name).is_some_and(OutgoingHandOff::may_run_at_target)
     }
 
     /// Returns the hand-offs that completed since the last call.
@@ -171,15 +214,18 @@ impl OutgoingHandOffs {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) -> bool {
-        let desired = desired_state(view.gossip, name).filter(|desired| desired.intent.run);
-        let status = status_of(view.gossip, self.me, name);
-        let Some((desired, status)) = desired.zip(status) else { return false };
-        let supports_hand_off = moves_by_hand_off(name, self.me, to, view);
-        let runs = status.phase == AgentPhase::Running;
-        let can_begin = !self.hand_offs.contains_key(name) && to != self.me;
-        if !supports_hand_off || !runs || !can_begin || !view.membership.is_present(to) {
+        let Some(desired) = desired_state(view.gossip, name) else { return false };
+        let Some(status) = status_of(view.gossip, self.me, name) else { return false };
+
+        let runs = desired.intent.run && status.phase == AgentPhase::Running;
+        let is_moving = self.hand_offs.contains_key(name);
+        let is_target_available = to != self.me && view.membership.is_present(to);
+        if !runs || is_moving || !is_target_available || !moves_by_hand_off(name, self.me, to, view)
+        {
             return false;
         }
+
+        // Data moves as a snapshot, so the hand-off fails at once if no snapshot can be taken.
         if let Some(reason) = snapshot_failure(self.me, name, view) {
             // An evacuation repeats the attempt, and reports the reason with its progress.
             if !cause.is_evacuation() {
@@ -192,6 +238,7 @@ impl OutgoingHandOffs {
             self.ended.push(EndedHandOff { name: name.clone(), cause, failure: Some(reason) });
             return true;
         }
+
         let (state, timeout) = if desired.spec.data.is_some() {
             (HandedState::Folder, Self::FOLDER_TIMEOUT)
         } else if desired.spec.handoff.state {
@@ -209,15 +256,16 @@ impl OutgoingHandOffs {
             is_over: false,
             query_at: now.at + Self::STATUS_INTERVAL,
         };
-        let OutgoingHandOff { id, epoch, .. } = outgoing;
+
         let offer = MigrationMessage::Offer {
-            id,
+            id: outgoing.id,
             name: name.clone(),
-            epoch,
+            epoch: outgoing.epoch,
             generation: status.generation,
             cause: Some(cause.for_target()),
         };
         send(to, offer, out);
+
         debug_assert!(!self.hand_offs.contains_key(name), "V1: {name} has two hand-offs");
         self.hand_offs.insert(name.clone(), outgoing);
         true
@@ -226,11 +274,11 @@ impl OutgoingHandOffs {
     /// Ends a requested hand-off if a user has chosen a different node since, and the agent still
     /// runs here.
     pub(super) fn on_pinned(&mut self, name: &Name, to: NodeId, out: &mut Outbox) {
-        let is_outdated = |outgoing: &OutgoingHandOff| {
-            let is_preparing = matches!(outgoing.stage, OutgoingStage::Preparing(_));
-            outgoing.cause == HandOffCause::Requested && outgoing.to != to && is_preparing
-        };
-        if self.hand_offs.get(name).is_some_and(is_outdated) {
+        if let Some(outgoing) = self.hand_offs.get(name)
+            && outgoing.cause == HandOffCause::Requested
+            && outgoing.to != to
+            && outgoing.is_preparing()
+        {
             self.fail(name, "a newer request replaced the move".to_owned(), out);
         }
     }
@@ -252,35 +300,20 @@ impl OutgoingHandOffs {
         else {
             return false;
         };
-        let is_addressee = |(_, outgoing): &(&Name, &mut OutgoingHandOff)| {
-            outgoing.id == *id && outgoing.to == from
-        };
-        let Some((name, outgoing)) = self.hand_offs.iter_mut().find(is_addressee) else {
+
+        let Some((name, outgoing)) = self
+            .hand_offs
+            .iter_mut()
+            .find(|(_, outgoing)| outgoing.id == *id && outgoing.to == from)
+        else {
             return false;
         };
         let name = name.clone();
         outgoing.query_at = now.at + Self::STATUS_INTERVAL;
+
         match message {
-            MigrationMessage::Ready { .. }
-                if matches!(outgoing.stage, OutgoingStage::Preparing(_)) =>
-            {
-                let OutgoingHandOff { epoch, state, .. } = *outgoing;
-                let timeout = match state {
-                    HandedState::Folder => Self::FOLDER_TIMEOUT,
-                    HandedState::Exported | HandedState::Nothing => Self::SUSPEND_TIMEOUT,
-                };
-                outgoing.stage = OutgoingStage::Suspending(now.at + timeout);
-                out.internal_event(InternalEvent::HandOff(
-                    name.clone(),
-                    epoch,
-                    HandOffStep::Begins,
-                ));
-                if state == HandedState::Nothing {
-                    let empty_state = AgentState::from(Vec::new());
-                    self.on_suspended(now, &name, epoch, Ok(empty_state), out);
-                } else {
-                    out.effect(Effect::SuspendAgent { name, epoch });
-                }
+            MigrationMessage::Ready { .. } if outgoing.is_preparing() => {
+                self.suspend(now, name, out);
             }
             MigrationMessage::Ready { .. } => {
                 // The second instance has received nothing: send the state again.
@@ -306,7 +339,29 @@ impl OutgoingHandOffs {
             MigrationMessage::Failed { reason, .. } => self.fail(&name, reason.clone(), out),
             _ => {}
         }
+
         true
+    }
+
+    /// Suspends an agent whose second instance is ready for the state.
+    fn suspend(&mut self, now: Now, name: Name, out: &mut Outbox) {
+        let Some(outgoing) = self.hand_offs.get_mut(&name) else { return };
+        let OutgoingHandOff { epoch, state, .. } = *outgoing;
+
+        let timeout = match state {
+            HandedState::Folder => Self::FOLDER_TIMEOUT,
+            HandedState::Exported | HandedState::Nothing => Self::SUSPEND_TIMEOUT,
+        };
+        outgoing.stage = OutgoingStage::Suspending(now.at + timeout);
+        out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Begins));
+
+        if state == HandedState::Nothing {
+            // A service keeps running (V7). The empty state lets the target go ahead.
+            let empty_state = AgentState::from(Vec::new());
+            self.on_suspended(now, &name, epoch, Ok(empty_state), out);
+        } else {
+            out.effect(Effect::SuspendAgent { name, epoch });
+        }
     }
 
     /// Handles the state of a suspended agent, or the failure to suspend it.
@@ -322,6 +377,7 @@ impl OutgoingHandOffs {
         if outgoing.epoch != epoch || !matches!(outgoing.stage, OutgoingStage::Suspending(_)) {
             return;
         }
+
         match result {
             Ok(state) if state.len() <= AgentState::MAX_LEN => {
                 let mut sending = OutgoingTransfer::new(outgoing.to, outgoing.id, state);
@@ -344,7 +400,9 @@ impl OutgoingHandOffs {
 
     /// Reports `HandOffStep::Sent` once the whole state of the agent has been sent.
     fn report_sent_state(&self, name: &Name, out: &mut Outbox) {
-        if let Some(outgoing) = self.hand_offs.get(name).filter(|_| self.may_run_at_target(name)) {
+        if let Some(outgoing) = self.hand_offs.get(name)
+            && outgoing.may_run_at_target()
+        {
             let step = HandOffStep::Sent;
             out.internal_event(InternalEvent::HandOff(name.clone(), outgoing.epoch, step));
         }
@@ -355,9 +413,13 @@ impl OutgoingHandOffs {
         if self.hand_offs.get(name).is_none_or(|outgoing| outgoing.epoch != epoch) {
             return;
         }
+
+        // It is too late to cancel once the target may have the whole state.
         if self.may_run_at_target(name) {
-            return self.mark_ended(name);
+            self.mark_ended(name);
+            return;
         }
+
         let Some(outgoing) = self.hand_offs.remove(name) else { return };
         send(outgoing.to, MigrationMessage::Cancel { id: outgoing.id }, out);
         let failure = Some("the agent stopped before the hand-off".to_owned());
@@ -366,17 +428,16 @@ impl OutgoingHandOffs {
 
     /// Handles a later instance on another node, seen before the confirmation of the target.
     pub(super) fn on_overtaken(&mut self, name: &Name, view: LocalView<'_>, out: &mut Outbox) {
-        let Some(outgoing) = self.hand_offs.get(name).filter(|_| self.may_run_at_target(name))
-        else {
-            return;
-        };
-        if outgoing.is_over {
+        let Some(outgoing) = self.hand_offs.get(name) else { return };
+        if !outgoing.may_run_at_target() || outgoing.is_over {
             return;
         }
+
         let OutgoingHandOff { to, epoch, .. } = *outgoing;
         if let Some(known_version) = view.gossip.agent_records_version(to) {
             let runs = status_of(view.gossip, to, name)
                 .is_some_and(|status| status.phase == AgentPhase::Running);
+
             // A claim proves that the agent runs, but only the target's confirmation tells which
             // version of its records contains the agent. Until those records show the agent,
             // `u64::MAX` stands for a version that no node has received yet.
@@ -389,10 +450,12 @@ impl OutgoingHandOffs {
                 out,
             );
         }
+
         out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Done));
         self.mark_ended(name);
     }
 
+    /// Withdraws the forwarding records whose lifetime has ended.
     fn expire_forwarding_records(&mut self, now: Now, out: &mut Outbox) {
         while let Some((_, name)) = self.forwarded.pop_front_if(|(until, _)| *until <= now.at) {
             // An agent that returned and left again has a second entry; its record stays published
@@ -413,11 +476,13 @@ impl OutgoingHandOffs {
         out: &mut Outbox,
     ) {
         self.expire_forwarding_records(now, out);
+
         let record = NodeRecord::Forwarding(ForwardingRecord { to, version });
         out.publish_record(NodeRecordKey::Forwarding(name.clone()), Some(record));
         self.forwarded.push_back((now.at + ForwardingRecord::LIFETIME, name.clone()));
     }
 
+    /// Records that the instance on this node has ended, while its hand-off awaits the target.
     fn mark_ended(&mut self, name: &Name) {
         if let Some(outgoing) = self.hand_offs.get_mut(name) {
             outgoing.is_over = true;
@@ -436,9 +501,13 @@ impl OutgoingHandOffs {
         has_newer_snapshot: impl Fn(&Name, Epoch) -> bool,
         out: &mut Outbox,
     ) {
-        let affected_agents = self.hand_offs.iter().filter(|(_, outgoing)| outgoing.to == node);
-        let affected_agents: Vec<(Name, Epoch)> =
-            affected_agents.map(|(name, outgoing)| (name.clone(), outgoing.epoch)).collect();
+        let affected_agents: Vec<(Name, Epoch)> = self
+            .hand_offs
+            .iter()
+            .filter(|(_, outgoing)| outgoing.to == node)
+            .map(|(name, outgoing)| (name.clone(), outgoing.epoch))
+            .collect();
+
         for (name, epoch) in affected_agents {
             if self.may_run_at_target(&name) && has_newer_snapshot(&name, epoch) {
                 self.complete(now, &name, None, out);
@@ -452,27 +521,18 @@ impl OutgoingHandOffs {
     pub(super) fn on_timeout(&mut self, now: Now, view: LocalView<'_>, out: &mut Outbox) {
         let mut timed_out_agents = Vec::new();
         for (name, outgoing) in &mut self.hand_offs {
-            let until = match outgoing.stage {
-                OutgoingStage::Preparing(until) => {
-                    Some((until, "the other computer did not prepare the agent in time"))
-                }
-                OutgoingStage::Suspending(until) => {
-                    Some((until, "the agent did not finish its calls in time"))
-                }
-                OutgoingStage::Sending(_) => None,
-            };
-            if let Some((until, reason)) = until
-                && until <= now.at
-            {
+            if let Some(reason) = outgoing.timeout_reason(now.at) {
                 timed_out_agents.push((name.clone(), reason));
             } else if outgoing.query_at <= now.at {
                 outgoing.query_at = now.at + Self::STATUS_INTERVAL;
                 request_status(self.me, name, outgoing, view, out);
             }
         }
+
         for (name, reason) in timed_out_agents {
             self.fail(&name, reason.to_owned(), out);
         }
+
         if self.forwarded.len() > Self::MAX_FORWARDING_RECORDS {
             self.expire_forwarding_records(now, out);
         }
@@ -480,22 +540,17 @@ impl OutgoingHandOffs {
 
     /// Returns the time at which [`Self::on_timeout`] is due.
     pub(super) fn next_timeout(&self) -> Option<Instant> {
-        let due_time = |outgoing: &OutgoingHandOff| match outgoing.stage {
-            OutgoingStage::Preparing(until) | OutgoingStage::Suspending(until) => {
-                until.min(outgoing.query_at)
-            }
-            OutgoingStage::Sending(_) => outgoing.query_at,
+        let next_expiry = if self.forwarded.len() > Self::MAX_FORWARDING_RECORDS {
+            self.forwarded.front().map(|(until, _)| *until)
+        } else {
+            None
         };
-        let oldest_excess_record =
-            self.forwarded.front().filter(|_| self.forwarded.len() > Self::MAX_FORWARDING_RECORDS);
-        self.hand_offs
-            .values()
-            .map(due_time)
-            .chain(oldest_excess_record.map(|(until, _)| *until))
-            .min()
+
+        self.hand_offs.values().map(OutgoingHandOff::next_timeout).chain(next_expiry).min()
     }
 
-    /// Completes a hand-off; `version` is the version of the target's records that contains the agent.
+    /// Completes a hand-off. `version` is the version of the target's records that contains the
+    /// agent; it is `None` if the target went down without confirming.
     fn complete(
         &mut self,
         now: Now,
@@ -505,12 +560,14 @@ impl OutgoingHandOffs {
     ) {
         let Some(outgoing) = self.hand_offs.remove(name) else { return };
         let OutgoingHandOff { to, epoch, cause, is_over, .. } = outgoing;
+
         if let Some(version) = version {
             self.publish_target(now, name, to, version, out);
         }
         if !is_over {
             out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Done));
         }
+
         out.event(EventKind::AgentHandedOver { name: name.clone(), to });
         self.ended.push(EndedHandOff { name: name.clone(), cause, failure: None });
     }
@@ -520,19 +577,24 @@ impl OutgoingHandOffs {
         let was_state_sent = self.may_run_at_target(name);
         let Some(outgoing) = self.hand_offs.remove(name) else { return };
         let OutgoingHandOff { id, to, epoch, cause, stage, is_over, .. } = outgoing;
+
         if is_over {
             // The instance here has ended: there is no agent to resume.
-            return self.ended.push(EndedHandOff { name: name.clone(), cause, failure: None });
+            self.ended.push(EndedHandOff { name: name.clone(), cause, failure: None });
+            return;
         }
-        if !matches!(stage, OutgoingStage::Preparing(_)) {
+
+        let was_suspended = !matches!(stage, OutgoingStage::Preparing(_));
+        if was_suspended {
             out.effect(Effect::ResumeAgent { name: name.clone(), epoch });
             out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Fails));
         }
+
         if !was_state_sent {
             send(to, MigrationMessage::Cancel { id }, out);
         }
-        let kind = EventKind::HandOverFailed { name: name.clone(), to, reason: reason.clone() };
-        out.event(kind);
+
+        out.event(EventKind::HandOverFailed { name: name.clone(), to, reason: reason.clone() });
         self.ended.push(EndedHandOff { name: name.clone(), cause, failure: Some(reason) });
     }
 }
@@ -543,6 +605,7 @@ pub(super) fn snapshot_failure(node: NodeId, name: &Name, view: LocalView<'_>) -
     Some(format!("snapshots of its data fail: {failure}"))
 }
 
+/// Asks the target how far a hand-off has come.
 fn request_status(
     me: NodeId,
     name: &Name,
@@ -551,19 +614,21 @@ fn request_status(
     out: &mut Outbox,
 ) {
     let OutgoingHandOff { id, to, epoch, .. } = *outgoing;
+
     // While the target prepares, the offer is repeated in case it was lost. A target that knows the
     // offer responds as to `Ask`.
-    let offered_status = match outgoing.stage {
-        OutgoingStage::Preparing(_) => status_of(view.gossip, me, name),
-        OutgoingStage::Suspending(_) | OutgoingStage::Sending(_) => None,
-    };
-    let request =
-        offered_status.map_or(MigrationMessage::Ask { id }, |status| MigrationMessage::Offer {
+    let request = if outgoing.is_preparing()
+        && let Some(status) = status_of(view.gossip, me, name)
+    {
+        MigrationMessage::Offer {
             id,
             name: name.clone(),
             epoch,
             generation: status.generation,
             cause: Some(outgoing.cause.for_target()),
-        });
+        }
+    } else {
+        MigrationMessage::Ask { id }
+    };
     send(to, request, out);
 }

@@ -1,4 +1,9 @@
 //! Computation of a rebalance plan.
+//!
+//! A rebalance gives each node a share of the agents that is proportional to its weight. Two nodes
+//! have a *gap* if moving one agent would bring them closer to that proportion. The plan is greedy:
+//! it narrows the widest gap until no agent can move. Nothing moves here; `queue` carries the plan
+//! out.
 
 use std::{
     cmp::Reverse,
@@ -44,7 +49,9 @@ pub struct ImmovableAgents {
 /// Agents of one node in the computation of a rebalance.
 #[derive(Debug, Default)]
 struct NodeAgents {
+    /// Number of agents after the moves planned so far.
     agents: u32,
+    /// Agents that the plan may still move away.
     movable: BTreeSet<Name>,
     /// Number of agents that no other node can run, by reason.
     fixed: BTreeMap<&'static str, u32>,
@@ -60,22 +67,30 @@ type NodeAgentsTable = BTreeMap<NodeId, NodeAgents>;
 pub fn plan_moves(context: MigrationContext<'_>) -> RebalancePreview {
     let view = context.view;
     let candidates = context.candidates();
-    let eligible_nodes = candidates
-        .iter()
-        .filter(|candidate| candidate.present() && candidate.role != Role::Observer);
-    let mut loads: NodeAgentsTable =
-        eligible_nodes.map(|candidate| (candidate.node, node_load(candidate.node, view))).collect();
+    let mut loads = NodeAgentsTable::new();
+    for candidate in &candidates {
+        if candidate.present() && candidate.role != Role::Observer {
+            loads.insert(candidate.node, node_load(candidate.node, view));
+        }
+    }
+
     let mut preview = RebalancePreview::default();
     while preview.moves.len() < RebalancePlan::MAX_MOVES {
         let Some(planned_move) = next_move(&candidates, &loads, view) else { break };
+
+        // The agent does not become movable at its target, so no agent moves twice.
         if let Some(from) = loads.get_mut(&planned_move.from) {
             from.agents -= 1;
             from.movable.remove(&planned_move.name);
         }
         loads.entry(planned_move.to).or_default().agents += 1;
-        preview.restarts += u32::from(!supports_hand_off(&planned_move.name, view));
+
+        if !supports_hand_off(&planned_move.name, view) {
+            preview.restarts += 1;
+        }
         preview.moves.push(planned_move);
     }
+
     preview.immovable = immovable_agents(&candidates, &loads, view);
     preview
 }
@@ -90,18 +105,20 @@ fn node_load(node: NodeId, view: LocalView<'_>) -> NodeAgents {
     let mut load = NodeAgents::default();
     for (name, status) in view.gossip.agents_of(node) {
         load.agents += 1;
-        let desired = desired_state(view.gossip, name).filter(|desired| desired.intent.run);
-        match desired
-            .filter(|_| status.phase == AgentPhase::Running)
-            .map(|desired| obstacle(&desired))
-        {
-            Some(None) => {
-                load.movable.insert(name.clone());
+
+        let fixed_because = match desired_state(view.gossip, name) {
+            Some(desired) if desired.intent.run && status.phase == AgentPhase::Running => {
+                obstacle(&desired)
             }
-            Some(Some(reason)) => *load.fixed.entry(reason).or_default() += 1,
-            None => *load.fixed.entry("not running").or_default() += 1,
+            _ => Some("not running"),
+        };
+        if let Some(reason) = fixed_because {
+            *load.fixed.entry(reason).or_default() += 1;
+        } else {
+            load.movable.insert(name.clone());
         }
     }
+
     load
 }
 
@@ -109,6 +126,7 @@ fn node_load(node: NodeId, view: LocalView<'_>) -> NodeAgents {
 pub(super) fn obstacle(desired: &DesiredState<'_>) -> Option<&'static str> {
     let placement = &desired.spec.placement;
     let restarts = !desired.spec.hands_over_state();
+
     if desired.intent.pin.is_some() {
         Some("pinned to this computer")
     } else if !placement.near.is_empty() || !placement.apart.is_empty() {
@@ -124,6 +142,7 @@ pub(super) fn obstacle(desired: &DesiredState<'_>) -> Option<&'static str> {
 
 /// Gap between two nodes that a move would narrow.
 struct LoadGap<'a> {
+    /// Size of the imbalance. It has no unit, and serves only to order the gaps.
     width: u64,
     from: &'a PlacementCandidate<'a>,
     /// Target node with the number of agents after the planned moves.
@@ -132,14 +151,13 @@ struct LoadGap<'a> {
 
 /// Returns every gap that one more move would narrow, the widest first.
 fn gaps<'a>(candidates: &'a [PlacementCandidate<'a>], loads: &NodeAgentsTable) -> Vec<LoadGap<'a>> {
-    let weight = |candidate: &PlacementCandidate<'_>| u64::from(candidate.weight().max(1));
     let mut gaps = Vec::new();
     for from in candidates {
+        let Some(from_load) = loads.get(&from.node) else { continue };
+
         for to in candidates.iter().filter(|to| to.node != from.node) {
-            let (Some(from_load), Some(to_load)) = (loads.get(&from.node), loads.get(&to.node))
-            else {
-                continue;
-            };
+            let Some(to_load) = loads.get(&to.node) else { continue };
+
             // Checks `from_agents / from_weight > (to_agents + 1) / to_weight`, multiplied out to
             // stay in integers.
             let from_share = u64::from(from_load.agents) * weight(to);
@@ -150,8 +168,14 @@ fn gaps<'a>(candidates: &'a [PlacementCandidate<'a>], loads: &NodeAgentsTable) -
             }
         }
     }
+
     gaps.sort_by_key(|gap| (Reverse(gap.width), gap.from.node, gap.to.node));
     gaps
+}
+
+/// Returns the weight of a node, raised to 1 because it serves as a divisor.
+fn weight(candidate: &PlacementCandidate<'_>) -> u64 {
+    u64::from(candidate.weight().max(1))
 }
 
 /// Returns the move that narrows the widest gap that can be narrowed.
@@ -160,19 +184,25 @@ fn next_move(
     loads: &NodeAgentsTable,
     view: LocalView<'_>,
 ) -> Option<PlannedMove> {
-    gaps(candidates, loads).into_iter().find_map(|LoadGap { from, to, .. }| {
-        let from_load = loads.get(&from.node)?;
-        let eligible_agents =
-            from_load.movable.iter().filter(|name| exclusion_reason(name, &to, view).is_none());
-        let name = eligible_agents
-            .max_by_key(|name| placement::score(name.as_str(), to.node, to.weight()))?
-            .clone();
+    for LoadGap { from, to, .. } in gaps(candidates, loads) {
+        let Some(from_load) = loads.get(&from.node) else { continue };
+
+        // Of the agents that may run on the target, take the one that placement favours there.
+        let best_agent = from_load
+            .movable
+            .iter()
+            .filter(|name| exclusion_reason(name, &to, view).is_none())
+            .max_by_key(|name| placement::score(name.as_str(), to.node, to.weight()));
+        let Some(name) = best_agent else { continue };
+
         let from_agents = from_load.agents;
         let to_agents = to.agents;
         let reason =
             format!("{} has {from_agents} agents, {} has {to_agents}", from.title(), to.title());
-        Some(PlannedMove { name, from: from.node, to: to.node, reason })
-    })
+        return Some(PlannedMove { name: name.clone(), from: from.node, to: to.node, reason });
+    }
+
+    None
 }
 
 /// Returns the first rule that keeps an agent off `to`.
@@ -187,6 +217,7 @@ fn exclusion_reason(
     if to.is_last_choice(&desired.intent) {
         return Some(format!("{}: portable", to.title()));
     }
+
     let exclusion = exclusions_of(view, &desired, to).into_iter().next()?;
     Some(format!("{}: {exclusion}", to.title()))
 }
@@ -200,17 +231,23 @@ fn immovable_agents(
     let mut seen_nodes = BTreeSet::new();
     let mut immovable = Vec::new();
     for LoadGap { from, to, .. } in gaps(candidates, loads) {
-        let Some(load) = loads.get(&from.node).filter(|_| seen_nodes.insert(from.node)) else {
+        let Some(load) = loads.get(&from.node) else { continue };
+        // Each node is reported once, for its widest gap.
+        if !seen_nodes.insert(from.node) {
             continue;
-        };
+        }
+
         let mut reasons: BTreeMap<String, u32> =
             load.fixed.iter().map(|(reason, agents)| ((*reason).to_owned(), *agents)).collect();
         for reason in load.movable.iter().filter_map(|name| exclusion_reason(name, &to, view)) {
             *reasons.entry(reason).or_default() += 1;
         }
-        let to_entry = |(reason, agents)| ImmovableAgents { node: from.node, agents, reason };
-        immovable.extend(reasons.into_iter().map(to_entry));
+
+        for (reason, agents) in reasons {
+            immovable.push(ImmovableAgents { node: from.node, agents, reason });
+        }
     }
+
     immovable.sort_by_key(|entry| Reverse(entry.agents));
     immovable
 }

@@ -1,4 +1,9 @@
 //! Automatic migrations: to nodes that joined, and by plan.
+//!
+//! `NewNodeChecks` reconsiders the placement of this node's agents shortly after another node has
+//! become available. `PlannedMoves` carries out the rebalance plan, a shared value from which each
+//! node takes the moves of its own agents. An agent that cannot be handed off is moved by pinning
+//! it to the target until it has restarted there.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -19,7 +24,7 @@ use crate::{
         plan::supports_hand_off,
     },
     outbox::Outbox,
-    records::{MigrationFailure, RebalancePlan, SharedKey, SharedValue},
+    records::{MigrationFailure, PlannedMove, RebalancePlan, SharedKey, SharedValue},
     supervision::{LocalView, desired_state, moves_by_hand_off, status_of},
 };
 
@@ -69,15 +74,18 @@ impl NewNodeChecks {
         out: &mut Outbox,
     ) {
         let view = context.view;
+
         let new_node_count = self.new_nodes.len();
         self.new_nodes.retain(|_, until| *until > now.at);
-        if self.new_nodes.len() < new_node_count {
-            let local_agents = view.gossip.agents_of(me).map(|(name, _)| name.clone());
-            self.waiting = local_agents.collect();
+        let has_node_settled = self.new_nodes.len() < new_node_count;
+        if has_node_settled {
+            self.waiting = view.gossip.agents_of(me).map(|(name, _)| name.clone()).collect();
         }
         if self.waiting.is_empty() {
             return;
         }
+
+        // Nodes that are still in their waiting time get no agents yet.
         let candidates: Vec<_> = context
             .candidates()
             .into_iter()
@@ -86,21 +94,25 @@ impl NewNodeChecks {
         if candidates.iter().any(|candidate| candidate.node == me && candidate.cordoned) {
             self.waiting.clear();
         }
+
+        // The loop is bounded because it may put agents back into the queue.
         for _ in 0..self.waiting.len() {
             if outgoing.count(HandOffCause::Joined) >= Self::MAX_CONCURRENT {
                 return;
             }
             let Some(name) = self.waiting.pop_front() else { return };
+
             if let Some(to) = context.less_crowded(&name, &candidates) {
                 if planned.is_moving_sibling_replica(&name) {
                     // The best node for this replica depends on where the other replica arrives.
                     self.waiting.push_back(name);
                 } else {
                     // A rejected move leaves the replica in its place.
-                    let _rejected = planned.restart(now, &name, to, context, out);
+                    let _ = planned.restart(now, &name, to, context, out);
                 }
                 continue;
             }
+
             let wants_redistribution = desired_state(view.gossip, &name).is_some_and(|desired| {
                 desired.spec.placement.redistribute && desired.spec.hands_over_state()
             });
@@ -126,6 +138,7 @@ pub(super) struct PlannedMoves {
     restarting: BTreeMap<Name, PlannedRestart>,
 }
 
+/// Move of an agent that is pinned to its target until it has restarted there.
 #[derive(Debug)]
 struct PlannedRestart {
     to: NodeId,
@@ -147,7 +160,10 @@ impl PlannedMoves {
 
     /// Returns the failed moves of this node, with the id of the plan.
     pub(super) fn progress(&self) -> Option<(u64, Vec<MigrationFailure>)> {
-        (self.id != 0 && !self.failed.is_empty()).then(|| (self.id, self.failed.clone()))
+        if self.id == 0 || self.failed.is_empty() {
+            return None;
+        }
+        Some((self.id, self.failed.clone()))
     }
 
     /// Records a failed move.
@@ -166,14 +182,18 @@ impl PlannedMoves {
     ) {
         let view = context.view;
         self.unpin(now, context, out);
+
         let Some(plan) = current_plan(view) else { return };
         if plan.id != self.id {
+            // A new plan resets the progress, but earlier pins still have to be removed.
             let restarting = std::mem::take(&mut self.restarting);
             *self = Self { id: plan.id, restarting, ..Self::default() };
         }
+
         if now.wall.is_far_behind(plan.started) {
             self.lead = self.lead.max(plan.started.since(now.wall));
         }
+
         while plan.phase == PlanPhase::Running
             && self.active_count(outgoing) < Self::MAX_CONCURRENT
             && plan.due(self.next) <= now.wall + self.lead
@@ -183,29 +203,38 @@ impl PlannedMoves {
             if planned_move.from != me || status_of(view.gossip, me, &planned_move.name).is_none() {
                 continue;
             }
-            let is_handed_off = supports_hand_off(&planned_move.name, view)
-                || moves_by_hand_off(&planned_move.name, me, planned_move.to, view);
-            let result = if is_handed_off {
-                let has_begun = outgoing.begin(
-                    now,
-                    &planned_move.name,
-                    planned_move.to,
-                    HandOffCause::Planned,
-                    view,
-                    out,
-                );
-                has_begun.then_some(()).ok_or_else(|| {
-                    "the agent does not run here, or the other computer is offline".to_owned()
-                })
-            } else {
-                self.restart(now, &planned_move.name, planned_move.to, context, out)
-            };
-            if let Err(reason) = result {
+
+            if let Err(reason) = self.start_move(now, planned_move, outgoing, context, out) {
                 self.on_failed(planned_move.name.clone(), reason);
             }
         }
     }
 
+    /// Starts a planned move away from this node: by hand-off if possible, otherwise by a restart.
+    fn start_move(
+        &mut self,
+        now: Now,
+        planned_move: &PlannedMove,
+        outgoing: &mut OutgoingHandOffs,
+        context: MigrationContext<'_>,
+        out: &mut Outbox,
+    ) -> Result<(), String> {
+        let view = context.view;
+        let PlannedMove { name, from, to, .. } = planned_move;
+
+        let can_hand_off =
+            supports_hand_off(name, view) || moves_by_hand_off(name, *from, *to, view);
+        if !can_hand_off {
+            return self.restart(now, name, *to, context, out);
+        }
+
+        if !outgoing.begin(now, name, *to, HandOffCause::Planned, view, out) {
+            return Err("the agent does not run here, or the other computer is offline".to_owned());
+        }
+        Ok(())
+    }
+
+    /// Returns the number of planned hand-offs and restarts in progress.
     fn active_count(&self, outgoing: &OutgoingHandOffs) -> usize {
         outgoing.count(HandOffCause::Planned) + self.restarting.len()
     }
@@ -223,8 +252,12 @@ impl PlannedMoves {
         if desired.as_ref().is_some_and(|desired| desired.intent.pin.is_some()) {
             return Err("a computer was chosen for the agent meanwhile".to_owned());
         }
-        let result = context.supervision.pin_as_host(name, Some(to), context.view, out);
-        result.map_err(|error| error.to_string())?;
+
+        context
+            .supervision
+            .pin_as_host(name, Some(to), context.view, out)
+            .map_err(|error| error.to_string())?;
+
         let grace = desired.map(|desired| desired.spec.stop_grace()).unwrap_or_default();
         let until = now.at + grace + Self::RESTART_TIMEOUT;
         self.restarting.insert(name.clone(), PlannedRestart { to, runs: false, until });
@@ -241,27 +274,25 @@ impl PlannedMoves {
     /// time.
     fn unpin(&mut self, now: Now, context: MigrationContext<'_>, out: &mut Outbox) {
         let view = context.view;
-        let runs = |name: &Name, to: NodeId| {
-            status_of(view.gossip, to, name)
-                .is_some_and(|status| status.phase == AgentPhase::Running)
-        };
         for (name, restart) in &mut self.restarting {
-            if !restart.runs && runs(name, restart.to) {
+            if !restart.runs && runs_on(restart.to, name, view) {
                 restart.runs = true;
                 restart.until = now.at + Self::PROPAGATION_TIME;
             }
         }
-        let expired_restarts = self.restarting.extract_if(.., |_, restart| restart.until <= now.at);
-        for (name, PlannedRestart { to, .. }) in expired_restarts.collect::<Vec<_>>() {
+
+        let expired_restarts: Vec<_> =
+            self.restarting.extract_if(.., |_, restart| restart.until <= now.at).collect();
+        for (name, PlannedRestart { to, .. }) in expired_restarts {
             let pin = desired_state(view.gossip, &name).and_then(|desired| desired.intent.pin);
             // An operator may have pinned or removed the agent since.
             if pin != Some(to) {
                 continue;
             }
-            let result = context.supervision.pin_as_host(&name, None, view, out);
-            if let Err(error) = result {
+
+            if let Err(error) = context.supervision.pin_as_host(&name, None, view, out) {
                 self.on_failed(name, error.to_string());
-            } else if !runs(&name, to) {
+            } else if !runs_on(to, &name, view) {
                 self.on_failed(name, "the agent did not start there in time".to_owned());
             }
         }
@@ -274,19 +305,27 @@ impl PlannedMoves {
         view: LocalView<'_>,
     ) -> Option<Instant> {
         let next_unpin = self.restarting.values().map(|restart| restart.until).min();
-        self.next_due(outgoing, view).into_iter().chain(next_unpin).min()
+        let next_move = self.next_due(outgoing, view);
+        [next_move, next_unpin].into_iter().flatten().min()
     }
 
+    /// Returns the time of the next move of the plan; `None` if this node cannot start any.
     fn next_due(&self, outgoing: &OutgoingHandOffs, view: LocalView<'_>) -> Option<Instant> {
         let plan = current_plan(view).filter(|plan| plan.phase == PlanPhase::Running)?;
         let has_moves_left = self.next < plan.moves.len() || plan.id != self.id;
         if !has_moves_left || self.active_count(outgoing) >= Self::MAX_CONCURRENT {
             return None;
         }
+
+        // The plan uses wall time, whereas timers use the monotonic clock.
         let now = view.now;
         let wait_ms = plan.due(self.next).0.saturating_sub((now.wall + self.lead).0);
         Some(now.at + Duration::from_millis(wait_ms.max(1)))
     }
+}
+
+fn runs_on(node: NodeId, name: &Name, view: LocalView<'_>) -> bool {
+    status_of(view.gossip, node, name).is_some_and(|status| status.phase == AgentPhase::Running)
 }
 
 /// Returns the current rebalance plan.

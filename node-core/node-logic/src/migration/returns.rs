@@ -1,4 +1,8 @@
 //! Return of agents to their nodes after an outage (V8).
+//!
+//! This node may run agents that belong on another member, because that member was down or started
+//! later. Once the member has been up for a while, this node looks for such agents periodically and
+//! moves them back. A return that fails is repeated with growing pauses.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -29,6 +33,7 @@ pub(super) struct Returns {
     me: NodeId,
     /// Members that this node has not heard from since its start.
     unheard: BTreeSet<NodeId>,
+    /// Members that have become available, and have not gone down since.
     returned: BTreeMap<NodeId, ReturnedNode>,
     /// Agents that are still to be moved, each with its target node.
     waiting: VecDeque<(Name, NodeId)>,
@@ -42,8 +47,15 @@ struct ReturnedNode {
     is_stable: bool,
     /// Agents that this node started before it first heard from the member.
     early_agents: BTreeSet<Name>,
-    /// Agents that were sent there, each with the time of the attempt and the pause after it.
-    attempts: BTreeMap<Name, (Instant, Duration)>,
+    /// Last attempt to send each agent there.
+    attempts: BTreeMap<Name, Attempt>,
+}
+
+#[derive(Debug)]
+struct Attempt {
+    at: Instant,
+    /// Time that must pass before the next attempt.
+    pause: Duration,
 }
 
 impl Returns {
@@ -72,6 +84,7 @@ impl Returns {
         let returned = self.returned.entry(node).or_default();
         returned.due = view.now.at + Self::STABLE_AFTER;
         returned.is_stable = false;
+
         if self.unheard.remove(&node) {
             returned.early_agents =
                 view.gossip.agents_of(self.me).map(|(name, _)| name.clone()).collect();
@@ -80,9 +93,14 @@ impl Returns {
 
     /// Forgets a node that is down.
     pub(super) fn on_node_down(&mut self, node: NodeId) {
-        if self.returned.remove(&node).is_some_and(|returned| !returned.early_agents.is_empty()) {
+        // A member that went down before its agents returned counts as unheard again, so that they
+        // can still move there when it is back.
+        if let Some(returned) = self.returned.remove(&node)
+            && !returned.early_agents.is_empty()
+        {
             self.unheard.insert(node);
         }
+
         self.waiting.retain(|(_, to)| *to != node);
     }
 
@@ -103,28 +121,37 @@ impl Returns {
         let me = self.me;
         let view = context.view;
         self.queue_displaced_agents(view);
-        if self.waiting.is_empty() || outgoing.count(HandOffCause::Returned) >= Self::MAX_CONCURRENT
-        {
+
+        let is_busy = outgoing.count(HandOffCause::Returned) >= Self::MAX_CONCURRENT;
+        if self.waiting.is_empty() || is_busy {
             return;
         }
+
         let candidates = context.candidates();
         while outgoing.count(HandOffCause::Returned) < Self::MAX_CONCURRENT
             && let Some((name, to)) = self.waiting.pop_front()
         {
             let Some(returned) = self.returned.get_mut(&to) else { continue };
-            let status = status_of(view.gossip, me, &name);
-            let runs = status.is_some_and(|status| status.phase == AgentPhase::Running);
-            if !runs || outgoing.get(&name).is_some() || freeze_of(view.gossip).is_some() {
+
+            // An agent that cannot move right now is queued again by the next check.
+            let runs = status_of(view.gossip, me, &name)
+                .is_some_and(|status| status.phase == AgentPhase::Running);
+            let is_moving = outgoing.get(&name).is_some();
+            if !runs || is_moving || freeze_of(view.gossip).is_some() {
                 continue;
             }
+
             returned.early_agents.remove(&name);
             if context.choose(&name, &candidates) != Some(to) {
                 continue;
             }
 
-            let pause =
-                returned.attempts.get(&name).map_or(Self::STABLE_AFTER, |(_, last)| *last * 2);
-            returned.attempts.insert(name.clone(), (now.at, pause.min(Self::MAX_PAUSE)));
+            let pause = match returned.attempts.get(&name) {
+                Some(last) => (last.pause * 2).min(Self::MAX_PAUSE),
+                None => Self::STABLE_AFTER,
+            };
+            returned.attempts.insert(name.clone(), Attempt { at: now.at, pause });
+
             if moves_by_hand_off(&name, me, to, view) {
                 outgoing.begin(now, &name, to, HandOffCause::Returned, view, out);
             } else {
@@ -138,25 +165,29 @@ impl Returns {
     /// Queues the agents that belong on a node whose check is due.
     fn queue_displaced_agents(&mut self, view: LocalView<'_>) {
         let now = view.now.at;
-        let is_due = |returned: &ReturnedNode| returned.due <= now;
-        if !self.returned.values().any(is_due) {
+        if self.returned.values().all(|returned| returned.due > now) {
             return;
         }
 
         // All stable nodes share one timer.
         let next_check = now + Self::CHECK_INTERVAL;
-        for returned in self.returned.values_mut().filter(|node| node.is_stable || is_due(node)) {
-            returned.is_stable = true;
-            returned.due = next_check;
-            returned.attempts.retain(|name, _| desired_state(view.gossip, name).is_some());
+        for returned in self.returned.values_mut() {
+            if returned.is_stable || returned.due <= now {
+                returned.is_stable = true;
+                returned.due = next_check;
+                returned.attempts.retain(|name, _| desired_state(view.gossip, name).is_some());
+            }
         }
 
         self.waiting.clear();
         for (name, _) in view.gossip.agents_of(self.me) {
             let Some(desired) = desired_state(view.gossip, name) else { continue };
+
             for (node, returned) in self.returned.iter().filter(|(_, node)| node.is_stable) {
-                let attempt = returned.attempts.get(name);
-                let is_paused = attempt.is_some_and(|(at, pause)| now.since(*at) < *pause);
+                let is_paused = returned
+                    .attempts
+                    .get(name)
+                    .is_some_and(|attempt| now.since(attempt.at) < attempt.pause);
                 if !is_paused && is_displaced(&desired, *node, returned) {
                     self.waiting.push_back((name.clone(), *node));
                 }
@@ -171,7 +202,11 @@ impl Returns {
 /// An agent with data returns only to a preferred node, because its current node was chosen for its
 /// data and not by the order of startup.
 fn is_displaced(desired: &DesiredState<'_>, node: NodeId, returned: &ReturnedNode) -> bool {
-    let is_movable = || desired.spec.data.is_none() && obstacle(desired).is_none();
-    desired.intent.pin == Some(node)
-        || returned.early_agents.contains(&desired.name) && is_movable()
+    if desired.intent.pin == Some(node) {
+        return true;
+    }
+
+    returned.early_agents.contains(&desired.name)
+        && desired.spec.data.is_none()
+        && obstacle(desired).is_none()
 }

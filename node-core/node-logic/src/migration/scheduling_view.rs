@@ -1,4 +1,7 @@
 //! Views of migrations for clients.
+//!
+//! The views show the progress of drains and of the rebalance plan. They are computed from
+//! replicated records, so any node can report on moves between other nodes.
 
 use covey_types::{
     event::PlanPhase,
@@ -82,53 +85,45 @@ pub enum MoveState {
 #[must_use]
 pub(crate) fn scheduling_view(node: NodeId, view: LocalView<'_>) -> Option<SchedulingView> {
     let scheduling = scheduling_of(view, node);
+
     // A node that has handed its agents over before a sleep still has `leaving` in its record. It
     // appears as down instead of sleeping if the announcement of the sleep was lost.
     let is_asleep = matches!(view.membership.state(node), PeerState::Sleeping | PeerState::Down);
     let leaving = is_leaving(view, node) && !is_asleep;
+    if !scheduling.cordoned && !leaving {
+        return None;
+    }
+
+    let drain = match scheduling.drain_until {
+        Some(deadline) if scheduling.cordoned => Some(drain_view(node, deadline, view)),
+        _ => None,
+    };
+    Some(SchedulingView { cordoned: scheduling.cordoned, leaving, drain })
+}
+
+/// Returns the progress of the drain of `node` that ends at `deadline`.
+fn drain_view(node: NodeId, deadline: Wall, view: LocalView<'_>) -> DrainView {
     let remaining = view.gossip.agents_of(node).count();
-    let drain = scheduling.drain_until.filter(|_| scheduling.cordoned).map(|until| {
-        let progress = moves_of(node, view).and_then(|moves| moves.drained.as_ref());
-        let progress = progress.filter(|progress| progress.until == until);
-        DrainView {
-            deadline: until,
-            remaining: u32::try_from(remaining).unwrap_or(u32::MAX),
-            moved: progress.map_or(0, |progress| progress.moved),
-            failed: progress.map(|progress| progress.failed.clone()).unwrap_or_default(),
-        }
-    });
-    (scheduling.cordoned || leaving).then_some(SchedulingView {
-        cordoned: scheduling.cordoned,
-        leaving,
-        drain,
-    })
+    // Progress with another deadline belongs to another drain.
+    let progress = moves_of(node, view)
+        .and_then(|moves| moves.drained.as_ref())
+        .filter(|progress| progress.until == deadline);
+
+    DrainView {
+        deadline,
+        remaining: u32::try_from(remaining).unwrap_or(u32::MAX),
+        moved: progress.map_or(0, |progress| progress.moved),
+        failed: progress.map(|progress| progress.failed.clone()).unwrap_or_default(),
+    }
 }
 
 /// Returns the rebalance plan; `None` if there has never been one.
 #[must_use]
 pub(crate) fn plan_view(supervision: &Supervision, view: LocalView<'_>) -> Option<PlanView> {
     let plan = current_plan(view)?;
-    let move_view = |planned: &PlannedMove| {
-        let failures = moves_of(planned.from, view).and_then(|moves| moves.plan.as_ref());
-        let failures = failures.filter(|(id, _)| *id == plan.id).map(|(_, failed)| failed);
-        let failure =
-            failures.and_then(|failed| failed.iter().find(|entry| entry.name == planned.name));
-        let holder = supervision.holder(&planned.name, view).map(|(node, _)| node);
-        let state = match (holder, failure) {
-            (Some(node), _) if node == planned.to => MoveState::Done,
-            (Some(node), Some(_)) if node == planned.from => MoveState::Failed,
-            (Some(node), None) if node == planned.from => {
-                let target = supervision.migration_target(&planned.name, view);
-                if target == Some(planned.to) { MoveState::Moving } else { MoveState::Waiting }
-            }
-            (None, _) if pin_of(&planned.name, view) == Some(planned.to) => MoveState::Moving,
-            _ => MoveState::Superseded,
-        };
-        let error =
-            failure.filter(|_| state == MoveState::Failed).map(|entry| entry.reason.clone());
-        PlannedMoveView { planned: planned.clone(), state, error }
-    };
-    let moves = plan.moves.iter().map(move_view).collect();
+    let moves =
+        plan.moves.iter().map(|planned| move_view(plan.id, planned, supervision, view)).collect();
+
     Some(PlanView {
         phase: plan.phase,
         interval_ms: plan.interval_ms,
@@ -137,10 +132,52 @@ pub(crate) fn plan_view(supervision: &Supervision, view: LocalView<'_>) -> Optio
     })
 }
 
+/// Derives the state of a planned move from the node that has the agent now.
+fn move_view(
+    plan_id: u64,
+    planned: &PlannedMove,
+    supervision: &Supervision,
+    view: LocalView<'_>,
+) -> PlannedMoveView {
+    let failure = failure_of(plan_id, planned, view);
+    let holder = supervision.holder(&planned.name, view).map(|(node, _)| node);
+
+    let state = match holder {
+        Some(node) if node == planned.to => MoveState::Done,
+        Some(node) if node == planned.from => {
+            if failure.is_some() {
+                MoveState::Failed
+            } else if supervision.migration_target(&planned.name, view) == Some(planned.to) {
+                MoveState::Moving
+            } else {
+                MoveState::Waiting
+            }
+        }
+        // An agent that moves by a restart runs nowhere for a moment, and is pinned to its target.
+        None if pin_of(&planned.name, view) == Some(planned.to) => MoveState::Moving,
+        _ => MoveState::Superseded,
+    };
+
+    let error = if state == MoveState::Failed { failure } else { None };
+    PlannedMoveView { planned: planned.clone(), state, error }
+}
+
+/// Returns the reason why a planned move failed, as published by its source node.
+fn failure_of(plan_id: u64, planned: &PlannedMove, view: LocalView<'_>) -> Option<String> {
+    let (reported_plan_id, failures) = moves_of(planned.from, view)?.plan.as_ref()?;
+    if *reported_plan_id != plan_id {
+        return None;
+    }
+
+    let failure = failures.iter().find(|failure| failure.name == planned.name)?;
+    Some(failure.reason.clone())
+}
+
 fn pin_of(name: &Name, view: LocalView<'_>) -> Option<NodeId> {
     desired_state(view.gossip, name)?.intent.pin
 }
 
+/// Returns the migration status that `node` has published.
 fn moves_of<'a>(node: NodeId, view: LocalView<'a>) -> Option<&'a MigrationStatus> {
     let value = view.gossip.record_of(node, &NodeRecordKey::Migration)?;
     if let NodeRecord::Migration(moves) = value { Some(moves) } else { None }

@@ -1,4 +1,7 @@
 //! Authorisation of the messages that transfer the states of agents.
+//!
+//! Not every member may read or replace the state of an agent. The migration service checks each
+//! message here first, and silently drops those that fail.
 
 use covey_types::{
     certificate::Role,
@@ -18,30 +21,15 @@ pub(super) fn is_authorised(
     message: &MigrationMessage,
     view: LocalView<'_>,
 ) -> bool {
-    let role = view.roster.role(sender);
-    let is_host = role >= Some(Role::Worker);
-    let runs_on = |node: NodeId, name: &Name| status_of(view.gossip, node, name).is_some();
-    // A newly started node may lack the agent or the summary. A refusal for that reason
-    // could cost an agent its state. The owner's choice of keepers needs no summary.
-    let may_hold = |name: &Name| {
-        let is_excluded = desired_state(view.gossip, name).is_some_and(|desired| {
-            !is_keeper(desired.spec, &desired.intent, sender, role)
-                || summary_of(view.gossip, sender).is_some()
-                    && !may_have_state(&desired, sender, view)
-        });
-        is_host && !is_excluded
-    };
     match message {
-        MigrationMessage::Fetch { name, .. } => may_hold(name),
+        MigrationMessage::Fetch { name, .. } => may_hold(sender, name, view),
         MigrationMessage::StoreSnapshot { name, .. } | MigrationMessage::Merge { name, .. } => {
-            may_hold(name) || is_host && runs_on(sender, name)
+            may_hold(sender, name, view)
+                || (may_run_agents(sender, view) && has_instance(sender, name, view))
         }
         // A node that has lost the right to an agent still hands over the only instance.
         MigrationMessage::Offer { name, .. } => {
-            let mut other_nodes = view.roster.iter().map(|(node, _)| node);
-            may_hold(name)
-                || runs_on(sender, name)
-                    && other_nodes.all(|node| node == sender || node == me || !runs_on(node, name))
+            may_hold(sender, name, view) || has_only_instance(sender, me, name, view)
         }
         // These concern only the sender, or a transfer that has begun with the sender.
         MigrationMessage::Accept { .. }
@@ -55,4 +43,41 @@ pub(super) fn is_authorised(
         | MigrationMessage::Cancel { .. }
         | MigrationMessage::NoRoom { .. } => true,
     }
+}
+
+/// Returns `true` if `node` may hold the state of an agent, as far as this node can tell.
+///
+/// A node that has just started may not know the agent or the summary of `node` yet. Missing
+/// knowledge is no reason to refuse, because a refusal could cost the agent its state.
+fn may_hold(node: NodeId, name: &Name, view: LocalView<'_>) -> bool {
+    if !may_run_agents(node, view) {
+        return false;
+    }
+    let Some(desired) = desired_state(view.gossip, name) else { return true };
+
+    // The keepers, which the owner trusts with the agent's data, are known without a summary.
+    if !is_keeper(desired.spec, &desired.intent, node, view.roster.role(node)) {
+        return false;
+    }
+
+    summary_of(view.gossip, node).is_none() || may_have_state(&desired, node, view)
+}
+
+fn may_run_agents(node: NodeId, view: LocalView<'_>) -> bool {
+    view.roster.role(node) >= Some(Role::Worker)
+}
+
+fn has_instance(node: NodeId, name: &Name, view: LocalView<'_>) -> bool {
+    status_of(view.gossip, node, name).is_some()
+}
+
+/// Returns `true` if `sender` has an instance of an agent, and no third node has one.
+fn has_only_instance(sender: NodeId, me: NodeId, name: &Name, view: LocalView<'_>) -> bool {
+    if !has_instance(sender, name, view) {
+        return false;
+    }
+
+    view.roster
+        .iter()
+        .all(|(node, _)| node == sender || node == me || !has_instance(node, name, view))
 }

@@ -30,10 +30,10 @@ pub(super) struct StateConflicts {
     me: NodeId,
     /// Losing instances on this node that have not exported their last state yet.
     lost: BTreeMap<(Name, Epoch), LostInstance>,
+    /// States that this node is sending, by losing instance.
     offers: BTreeMap<(Name, Epoch), StateOffer>,
-    /// States that this node is receiving: agent, epoch of the losing instance and the bytes so
-    /// far.
-    incoming: BTreeMap<(NodeId, TransferId), (Name, Epoch, IncomingTransfer)>,
+    /// States that this node is receiving, by sender and transfer.
+    incoming: BTreeMap<(NodeId, TransferId), IncomingState>,
     /// Instances whose states were merged here, the oldest first.
     merged: VecDeque<(Name, Epoch)>,
 }
@@ -54,6 +54,24 @@ struct StateOffer {
     last_confirmed: usize,
     tries: u32,
     retry_at: Instant,
+}
+
+impl StateOffer {
+    fn is_transfer(&self, to: NodeId, id: TransferId) -> bool {
+        self.id == id && self.sending.to == to
+    }
+
+    fn is_delivered(&self) -> bool {
+        self.sending.confirmed() >= self.state.len()
+    }
+}
+
+#[derive(Debug)]
+struct IncomingState {
+    name: Name,
+    /// Epoch of the losing instance.
+    epoch: Epoch,
+    transfer: IncomingTransfer,
 }
 
 impl StateConflicts {
@@ -113,14 +131,18 @@ impl StateConflicts {
     ) {
         let is_stopping = status_of(view.gossip, self.me, name)
             .is_some_and(|status| status.epoch == epoch && status.phase == AgentPhase::Stopping);
-        if is_stopping
-            && let Some(LostInstance { winner, state: Some(state) }) =
-                self.lost.remove(&(name.clone(), epoch))
+        if !is_stopping {
+            return;
+        }
+
+        if let Some(instance) = self.lost.remove(&(name.clone(), epoch))
+            && let Some(state) = instance.state
         {
-            self.offer(name, epoch, winner, state, view.now, out);
+            self.offer(name, epoch, instance.winner, state, view.now, out);
         }
     }
 
+    /// Starts to send the state of a losing instance, and keeps the state for retries.
     fn offer(
         &mut self,
         name: &Name,
@@ -139,13 +161,13 @@ impl StateConflicts {
 
     /// Handles an acknowledgement of the winner.
     pub(super) fn on_ack(&mut self, from: NodeId, id: TransferId, bytes: u32, out: &mut Outbox) {
-        let is_this_transfer = |offer: &StateOffer| offer.id == id && offer.sending.to == from;
-        for offer in self.offers.values_mut().filter(|offer| is_this_transfer(offer)) {
-            offer.sending.on_ack(bytes, out);
+        for offer in self.offers.values_mut() {
+            if offer.is_transfer(from, id) {
+                offer.sending.on_ack(bytes, out);
+            }
         }
-        self.offers.retain(|_, offer| {
-            !is_this_transfer(offer) || offer.sending.confirmed() < offer.state.len()
-        });
+
+        self.offers.retain(|_, offer| !(offer.is_transfer(from, id) && offer.is_delivered()));
     }
 
     /// Accepts an offered state if the winning instance runs here; otherwise the sender retries
@@ -158,17 +180,21 @@ impl StateConflicts {
         epoch: Epoch,
         view: LocalView<'_>,
     ) {
-        if self.winning_epoch(&name, epoch, view).is_some() {
-            self.incoming
-                .retain(|(node, _), (incoming_name, _, _)| *node != from || *incoming_name != name);
-            self.incoming.insert((from, id), (name, epoch, IncomingTransfer::default()));
+        if self.winning_epoch(&name, epoch, view).is_none() {
+            return;
         }
+
+        // A new offer replaces the sender's unfinished offer for the same agent.
+        self.incoming.retain(|(sender, _), incoming| *sender != from || incoming.name != name);
+        let incoming = IncomingState { name, epoch, transfer: IncomingTransfer::default() };
+        self.incoming.insert((from, id), incoming);
     }
 
     /// Returns the epoch of the instance on this node that won against `epoch`.
     fn winning_epoch(&self, name: &Name, epoch: Epoch, view: LocalView<'_>) -> Option<Epoch> {
         let status = status_of(view.gossip, self.me, name)?;
-        (status.phase == AgentPhase::Running && status.epoch > epoch).then_some(status.epoch)
+        let has_won = status.phase == AgentPhase::Running && status.epoch > epoch;
+        if has_won { Some(status.epoch) } else { None }
     }
 
     /// Handles a chunk of an offered state.
@@ -180,34 +206,43 @@ impl StateConflicts {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        let Some((name, epoch, receiving)) = self.incoming.get_mut(&(from, id)) else { return };
-        match receiving.append_chunk(chunk.at, chunk.total, chunk.bytes) {
+        let Some(incoming) = self.incoming.get_mut(&(from, id)) else { return };
+
+        match incoming.transfer.append_chunk(chunk.at, chunk.total, chunk.bytes) {
             ChunkResult::Part(bytes) => send(from, MigrationMessage::Ack { id, bytes }, out),
-            ChunkResult::TooLong => drop(self.incoming.remove(&(from, id))),
-            ChunkResult::Whole(state) => {
-                let loser = (name.clone(), *epoch);
+            ChunkResult::TooLong => {
                 self.incoming.remove(&(from, id));
-                if self.merge_state(loser, state, view, out) {
+            }
+            ChunkResult::Whole(state) => {
+                let Some(loser) = self.incoming.remove(&(from, id)) else { return };
+
+                // The last chunk is acknowledged only after a merge, so that the sender retries if
+                // the winner has stopped meanwhile.
+                if self.merge_state(loser.name, loser.epoch, state, view, out) {
                     send(from, MigrationMessage::Ack { id, bytes: chunk.total }, out);
                 }
             }
         }
     }
 
-    /// Merges the state of a losing instance into the one here, at most once; returns `true` if
-    /// merged now or before.
+    /// Merges the state of a losing instance into the local instance, at most once (V5). Returns
+    /// `true` if the state was merged now or before.
     fn merge_state(
         &mut self,
-        loser: (Name, Epoch),
+        name: Name,
+        lost_epoch: Epoch,
         state: AgentState,
         view: LocalView<'_>,
         out: &mut Outbox,
     ) -> bool {
+        let loser = (name.clone(), lost_epoch);
         if self.merged.contains(&loser) {
             return true;
         }
-        let Some(epoch) = self.winning_epoch(&loser.0, loser.1, view) else { return false };
-        out.effect(Effect::MergeAgent { name: loser.0.clone(), epoch, state });
+
+        let Some(epoch) = self.winning_epoch(&name, lost_epoch, view) else { return false };
+        out.effect(Effect::MergeAgent { name, epoch, state });
+
         self.merged.push_back(loser);
         if self.merged.len() > Self::MERGED_CAPACITY {
             self.merged.pop_front();
@@ -223,21 +258,29 @@ impl StateConflicts {
     /// Repeats offers without progress, to the instance that runs the agent now.
     pub(super) fn on_timeout(&mut self, view: LocalView<'_>, out: &mut Outbox) {
         let now = view.now.at;
-        let due_offers = self.offers.extract_if(.., |_, offer| offer.retry_at <= now);
-        let due_offers: Vec<_> = due_offers.collect();
+        let due_offers: Vec<_> =
+            self.offers.extract_if(.., |_, offer| offer.retry_at <= now).collect();
+
         for ((name, epoch), mut offer) in due_offers {
             offer.retry_at = now + Self::RESEND_TIMEOUT;
             let confirmed = offer.sending.confirmed();
-            if std::mem::replace(&mut offer.last_confirmed, confirmed) == confirmed {
+
+            if confirmed != offer.last_confirmed {
+                offer.last_confirmed = confirmed;
+            } else {
+                // The transfer has stalled. Start again, and look for the winner, which may have
+                // moved to another node or even to this one.
                 offer.tries += 1;
                 offer.last_confirmed = 0;
+
                 let to = running_node(&name, view).unwrap_or(offer.sending.to);
                 if to == self.me {
-                    self.merge_state((name, epoch), offer.state, view, out);
+                    self.merge_state(name, epoch, offer.state, view, out);
                     continue;
                 }
                 offer.sending = begin_transfer(to, offer.id, &name, epoch, &offer.state, out);
             }
+
             if offer.tries <= Self::MAX_TRIES {
                 self.offers.insert((name, epoch), offer);
             }
@@ -272,10 +315,15 @@ fn begin_transfer(
 
 /// Returns the live node that runs the latest instance of an agent.
 fn running_node(name: &Name, view: LocalView<'_>) -> Option<NodeId> {
-    let running_instance = |(node, _)| {
-        let status = status_of(view.gossip, node, name)?;
-        let is_running = status.phase == AgentPhase::Running && view.membership.is_present(node);
-        is_running.then_some((status.epoch, node))
-    };
-    view.roster.iter().filter_map(running_instance).max().map(|(_, node)| node)
+    let mut instances = Vec::new();
+    for (node, _) in view.roster.iter() {
+        if let Some(status) = status_of(view.gossip, node, name)
+            && status.phase == AgentPhase::Running
+            && view.membership.is_present(node)
+        {
+            instances.push((status.epoch, node));
+        }
+    }
+
+    instances.into_iter().max().map(|(_, node)| node)
 }

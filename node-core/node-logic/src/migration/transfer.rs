@@ -1,5 +1,8 @@
 //! Chunked transfer of agent states with flow control, so that a state delays no other messages and
 //! the receiver needs bounded memory.
+//!
+//! Hand-offs, snapshot copies and merges all use it. The receiver accepts chunks only in order, and
+//! acknowledges the number of bytes that it has. Timeouts and retries are left to the caller.
 
 use std::sync::Arc;
 
@@ -38,10 +41,7 @@ impl OutgoingTransfer {
 
     /// Sends as many chunks as the window allows.
     pub(super) fn advance(&mut self, out: &mut Outbox) {
-        while !self.is_started
-            || (self.sent < self.state.len() && self.sent < self.confirmed + WINDOW)
-        {
-            self.is_started = true;
+        while self.may_send_chunk() {
             let end = (self.sent + CHUNK_SIZE).min(self.state.len());
             let bytes = self.state.0.get(self.sent..end).unwrap_or_default();
             let chunk = MigrationMessage::Chunk {
@@ -51,10 +51,18 @@ impl OutgoingTransfer {
                 bytes: AgentState(Arc::from(bytes)),
             };
             send(self.to, chunk, out);
+
+            self.is_started = true;
             self.sent = end;
             self.highest_sent = self.highest_sent.max(end);
             debug_assert!(self.highest_sent <= self.state.len(), "a chunk lies beyond the state");
         }
+    }
+
+    fn may_send_chunk(&self) -> bool {
+        let has_more = self.sent < self.state.len();
+        let is_window_open = self.sent < self.confirmed + WINDOW;
+        !self.is_started || (has_more && is_window_open)
     }
 
     /// Handles an acknowledgement of `bytes` bytes.
@@ -85,7 +93,9 @@ impl OutgoingTransfer {
 
 /// Incoming transfer of a state.
 #[derive(Debug, Default)]
-pub(super) struct IncomingTransfer(Vec<u8>);
+pub(super) struct IncomingTransfer {
+    received: Vec<u8>,
+}
 
 /// Part of a state in transfer.
 #[derive(Clone, Copy, Debug)]
@@ -110,28 +120,30 @@ pub(super) enum ChunkResult {
 impl IncomingTransfer {
     /// Returns the number of received bytes.
     pub(super) fn received_bytes(&self) -> u32 {
-        saturating_u32(self.0.len())
+        saturating_u32(self.received.len())
     }
 
     /// Appends a chunk if it continues the received bytes.
     pub(super) fn append_chunk(&mut self, at: u32, total: u32, bytes: &[u8]) -> ChunkResult {
         let total = usize::try_from(total).unwrap_or(usize::MAX);
-        if total > AgentState::MAX_LEN || self.0.len() + bytes.len() > total {
-            return if total > AgentState::MAX_LEN {
-                ChunkResult::TooLong
-            } else {
-                ChunkResult::Part(self.received_bytes())
-            };
+        if total > AgentState::MAX_LEN {
+            return ChunkResult::TooLong;
         }
+        if self.received.len() + bytes.len() > total {
+            return ChunkResult::Part(self.received_bytes());
+        }
+
+        // A chunk with any other offset is a duplicate, or follows a lost chunk.
         if at == self.received_bytes() {
-            self.0.extend_from_slice(bytes);
+            self.received.extend_from_slice(bytes);
             debug_assert!(
-                self.0.len() <= AgentState::MAX_LEN,
+                self.received.len() <= AgentState::MAX_LEN,
                 "a received state exceeds its limit"
             );
         }
-        if self.0.len() == total {
-            return ChunkResult::Whole(std::mem::take(&mut self.0).into());
+
+        if self.received.len() == total {
+            return ChunkResult::Whole(std::mem::take(&mut self.received).into());
         }
         ChunkResult::Part(self.received_bytes())
     }

@@ -6,11 +6,13 @@
 use std::{collections::VecDeque, sync::Arc};
 
 use covey_types::{
-    ids::{Name, NodeId},
+    ids::Name,
     name_claim::{NameClaimRecord, Precedence},
 };
 
-use crate::name_registry::{ChangeKind, ChangeView, ClaimView, MemberView, entry::Claimant};
+use crate::name_registry::{
+    ChangeKind, ChangeView, ClaimView, MemberView, entry::Claimant, group::GroupMember,
+};
 
 /// Maximum number of changes in one page.
 pub const MAX_CHANGES_PAGE: usize = 1_000;
@@ -22,8 +24,8 @@ pub(super) enum ChangedItem {
     Updated(Claimant),
     Removed(Claimant),
     Conflict { winner: Claimant, loser: Claimant },
-    Joined((NodeId, Option<Name>), Arc<NameClaimRecord>),
-    Left((NodeId, Option<Name>), Arc<NameClaimRecord>),
+    Joined(GroupMember, Arc<NameClaimRecord>),
+    Left(GroupMember, Arc<NameClaimRecord>),
 }
 
 /// Bounded log of the most recent changes.
@@ -60,14 +62,21 @@ impl RecentChanges {
     /// log.
     #[must_use]
     pub fn after(&self, after: u64, prefix: &str) -> (Vec<ChangeView>, u64) {
-        // A sequence number above the head is from an earlier run of this node.
-        let is_from_earlier_run = after > self.head();
-        let start = if is_from_earlier_run { self.head() } else { after.max(self.dropped_count) };
+        // A sequence number above the head is from an earlier run of this node, so the number of
+        // missed changes is unknown.
+        if after > self.head() {
+            let gap =
+                ChangeView { seq: self.head(), name: None, change: ChangeKind::Gap { missed: 0 } };
+            return (vec![gap], self.head());
+        }
+
         let mut changes = Vec::new();
-        if is_from_earlier_run || start > after {
-            let missed = if is_from_earlier_run { 0 } else { start - after };
+        let start = after.max(self.dropped_count);
+        let missed = start - after;
+        if missed > 0 {
             changes.push(ChangeView { seq: start, name: None, change: ChangeKind::Gap { missed } });
         }
+
         let skip = usize::try_from(start - self.dropped_count).unwrap_or(usize::MAX);
         let mut seq = start;
         for (name, change) in self.log.iter().skip(skip).take(MAX_CHANGES_PAGE) {
@@ -76,6 +85,7 @@ impl RecentChanges {
                 changes.push(ChangeView { seq, name: Some(name.clone()), change: change.view() });
             }
         }
+
         (changes, seq)
     }
 }
@@ -89,7 +99,7 @@ impl ChangedItem {
             Self::Conflict { winner, loser } => ChangeKind::Conflict {
                 winner: held_view(winner),
                 loser: held_view(loser),
-                reason: Precedence::between(&winner.1, &loser.1),
+                reason: Precedence::between(&winner.claim, &loser.claim),
             },
             Self::Joined(group_member, claim) => {
                 ChangeKind::Joined { member: member_view(group_member, claim) }
@@ -101,7 +111,8 @@ impl ChangedItem {
     }
 }
 
-fn held_view((node, claim): &Claimant) -> ClaimView {
+fn held_view(claimant: &Claimant) -> ClaimView {
+    let Claimant { node, claim } = claimant;
     ClaimView {
         node: *node,
         epoch: claim.epoch,
@@ -110,13 +121,10 @@ fn held_view((node, claim): &Claimant) -> ClaimView {
     }
 }
 
-pub(super) fn member_view(
-    (node, agent): &(NodeId, Option<Name>),
-    claim: &NameClaimRecord,
-) -> MemberView {
+pub(super) fn member_view(member: &GroupMember, claim: &NameClaimRecord) -> MemberView {
     MemberView {
-        node: *node,
-        agent: agent.clone(),
+        node: member.node,
+        agent: member.agent.clone(),
         epoch: claim.epoch,
         metadata: claim.metadata.clone(),
         since: claim.since.0,

@@ -1,4 +1,9 @@
 //! Registration, metadata and release of the names of this node.
+//!
+//! These are the handlers of clients' commands. A client registers a name for the node itself or
+//! for a *holder*, a local agent with whose end the name is released. Such a claim has epoch 0,
+//! whereas the claim on an agent's own name has the epoch of the instance. Most commands complete
+//! at once; in a namespace with the backend `consensus` they continue in `lease_requests`.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -15,6 +20,7 @@ use crate::{
     name_registry::{
         NameQuery, Registry,
         backend::{ClaimStorage, LocalClaims, ReplicatedClaims},
+        group::GroupMember,
         lease_requests::{NameStep, ReplyForm},
         machine::{claim_time, publish_membership},
     },
@@ -39,11 +45,12 @@ impl Registry {
         out: &mut Outbox,
     ) -> Result<Option<CommandOutcome>, CommandError> {
         let mut new_names = BTreeSet::new();
-        let register = |(name, metadata): (Name, Metadata)| {
+        let mut steps = Vec::new();
+        for (name, metadata) in names {
             let step = self.register_one(now, holder, name.clone(), metadata, &mut new_names, out);
-            (name, step)
-        };
-        let steps = names.into_iter().map(register).collect();
+            steps.push((name, step));
+        }
+
         self.begin_command(now, ticket, ReplyForm::Names, steps, out)
     }
 
@@ -59,52 +66,37 @@ impl Registry {
         out: &mut Outbox,
     ) -> Result<NameStep, CommandError> {
         check(&metadata).map_err(NameError::from)?;
-        let uses_consensus = self.backend(name.namespace()) == NameBackend::Consensus;
-        match self.owner(&name) {
-            // If consensus granted the name to another node, the request goes to the Raft group
-            // anyway: that node may have released the name in an entry not yet applied here.
-            Some(NameOwner { node, token, .. })
-                if node != self.me && !(uses_consensus && token.is_some()) =>
-            {
-                return Err(CommandError::NameTaken { name, owner: node });
-            }
-            Some(NameOwner { epoch, .. }) if epoch != Epoch(0) => {
-                return Err(CommandError::AgentExists { name });
-            }
-            Some(_) | None => {}
-        }
-        if let Some(agent) = holder {
-            self.check_agent(agent)?;
-        }
+        self.check_available(&name, holder)?;
+
+        let uses_consensus = self.uses_consensus(&name);
         let old_claim = self.claim(&name, self.me).cloned();
-        if let Some(old_claim) = &old_claim
-            && old_claim.holder.as_ref() != holder
-        {
-            return Err(NameError::HeldHere { name, holder: old_claim.holder.clone() }.into());
-        }
         if old_claim.is_none() {
-            if !new_names.insert(name.clone()) && !uses_consensus {
+            let is_repeated_in_batch = !new_names.insert(name.clone());
+            if is_repeated_in_batch && !uses_consensus {
                 return Ok(NameStep::Done);
             }
             if self.own_count + new_names.len() > Self::CAPACITY {
                 return Err(CommandError::Full { capacity: Self::CAPACITY });
             }
         }
+
         if uses_consensus {
-            let since =
-                old_claim.map(|old_claim| old_claim.since).unwrap_or_else(|| claim_time(now, out));
+            let since = match old_claim {
+                Some(old_claim) => old_claim.since,
+                None => claim_time(now, out),
+            };
             let revision = self.next_revision(now.wall);
-            let released_token = self.grants.releasing().get(&name).copied();
-            let holder = holder.cloned();
+            let replaces_token = self.grants.releasing().get(&name).copied();
             return Ok(NameStep::Claim(NameClaim {
                 name,
-                holder,
-                replaces_token: released_token,
+                holder: holder.cloned(),
+                replaces_token,
                 since,
                 revision,
                 metadata,
             }));
         }
+
         let Some(old_claim) = old_claim else {
             let since = claim_time(now, out);
             let revision = self.next_revision(since.0);
@@ -117,11 +109,40 @@ impl Registry {
             self.write(&name, claim, out);
             return Ok(NameStep::Done);
         };
+
+        // Registering a name again only replaces its metadata.
         if old_claim.metadata != metadata {
             let revision = self.next_revision(now.wall);
             self.write(&name, NameClaimRecord { revision, metadata, ..old_claim }, out);
         }
         Ok(NameStep::Done)
+    }
+
+    /// Checks that this node may register `name` for `holder`.
+    fn check_available(&self, name: &Name, holder: Option<&Name>) -> Result<(), CommandError> {
+        if let Some(owner) = self.owner(name) {
+            // If consensus granted the name to another node, the request goes to the Raft group
+            // anyway: that node may have released the name in an entry not yet applied here.
+            let is_granted = self.uses_consensus(name) && owner.token.is_some();
+            if owner.node != self.me && !is_granted {
+                return Err(CommandError::NameTaken { name: name.clone(), owner: owner.node });
+            }
+            if owner.epoch != Epoch(0) {
+                return Err(CommandError::AgentExists { name: name.clone() });
+            }
+        }
+
+        if let Some(agent) = holder {
+            self.check_agent(agent)?;
+        }
+
+        if let Some(own_claim) = self.claim(name, self.me)
+            && own_claim.holder.as_ref() != holder
+        {
+            let holder = own_claim.holder.clone();
+            return Err(NameError::HeldHere { name: name.clone(), holder }.into());
+        }
+        Ok(())
     }
 
     /// Releases names of this node. Names of agents and of other nodes are rejected.
@@ -139,29 +160,31 @@ impl Registry {
         names: Vec<Name>,
         out: &mut Outbox,
     ) -> Result<Option<CommandOutcome>, CommandError> {
-        let deregister = |name: Name| {
+        let mut steps = Vec::new();
+        for name in names {
             let step = self.deregister_one(&name, out);
-            (name, step)
-        };
-        let steps = names.into_iter().map(deregister).collect();
+            steps.push((name, step));
+        }
+
         self.begin_command(now, ticket, ReplyForm::Names, steps, out)
     }
 
+    /// Releases one name of a batch, or returns the release that consensus has to commit.
     fn deregister_one(&self, name: &Name, out: &mut Outbox) -> Result<NameStep, CommandError> {
-        match self.claim(name, self.me) {
-            Some(claim) if claim.epoch != Epoch(0) => {
-                Err(CommandError::AgentExists { name: name.clone() })
-            }
-            None => Err(CommandError::NotRegistered { name: name.clone() }),
-            Some(_) if self.unleased_claim(name).is_some() => {
-                self.erase(name, out);
-                Ok(NameStep::Done)
-            }
-            Some(_) => {
-                let token = self.grants.grant_of(name).map_or(0, |grant| grant.token);
-                Ok(NameStep::Release(token))
-            }
+        let Some(claim) = self.claim(name, self.me) else {
+            return Err(CommandError::NotRegistered { name: name.clone() });
+        };
+        if claim.epoch != Epoch(0) {
+            return Err(CommandError::AgentExists { name: name.clone() });
         }
+
+        if self.unleased_claim(name).is_some() {
+            self.erase(name, out);
+            return Ok(NameStep::Done);
+        }
+
+        let token = self.grants.grant_of(name).map_or(0, |grant| grant.token);
+        Ok(NameStep::Release(token))
     }
 
     /// Releases the names of this node that match, except names of agents, and returns their
@@ -178,15 +201,17 @@ impl Registry {
         out: &mut Outbox,
     ) -> Result<Option<CommandOutcome>, CommandError> {
         query.check().map_err(NameError::from)?;
-        let is_releasable =
-            |name: &Name| self.claim(name, self.me).is_some_and(|claim| claim.epoch == Epoch(0));
-        let names = self.index.matching(&NameQuery::all(query.terms.clone()));
-        let names: Vec<Name> = names.iter().filter(|name| is_releasable(name)).cloned().collect();
-        let deregister = |name: Name| {
-            let step = self.deregister_one(&name, out);
-            (name, step)
-        };
-        let steps = names.into_iter().map(deregister).collect();
+
+        let mut steps = Vec::new();
+        for name in self.index.matching(&NameQuery::all(query.terms.clone())) {
+            if let Some(claim) = self.claim(&name, self.me)
+                && claim.epoch == Epoch(0)
+            {
+                let step = self.deregister_one(&name, out);
+                steps.push((name, step));
+            }
+        }
+
         self.begin_command(now, ticket, ReplyForm::Count, steps, out)
     }
 
@@ -217,19 +242,26 @@ impl Registry {
         let Some(old_claim) = self.claim(&name, self.me).cloned() else {
             return Err(CommandError::NotRegistered { name });
         };
-        if let (None, Some(grant)) = (self.unleased_claim(&name), self.grants.grant_of(&name)) {
+
+        // The metadata of a granted name is kept by consensus, which also compares the revision.
+        if self.unleased_claim(&name).is_none()
+            && let Some(grant) = self.grants.grant_of(&name)
+        {
             let token = grant.token;
             let revision = self.next_revision(now.wall);
             let command =
                 NameLeaseCommand::SetMetadata { name, token, expected, revision, metadata };
-            return self.request_metadata_change(now, ticket, command, out).map(|()| None);
+            self.request_metadata_change(now, ticket, command, out)?;
+            return Ok(None);
         }
+
         if expected.is_some_and(|expected| expected != old_claim.revision) {
             return Err(NameError::Conflict { name, revision: old_claim.revision }.into());
         }
         if old_claim.metadata == metadata {
             return Ok(Some(CommandOutcome::Name(NameOutcome::Revision(old_claim.revision))));
         }
+
         let revision = self.next_revision(now.wall);
         self.write(&name, NameClaimRecord { revision, metadata, ..old_claim }, out);
         Ok(Some(CommandOutcome::Name(NameOutcome::Revision(revision))))
@@ -251,7 +283,9 @@ impl Registry {
         if let Some(owner) = self.owner(&name) {
             return Ok(Some(CommandOutcome::Name(NameOutcome::Owner(owner))));
         }
-        self.waiting_commands.add(now, ticket, name, timeout).map(|()| None)
+
+        self.waiting_commands.add(now, ticket, name, timeout)?;
+        Ok(None)
     }
 
     /// Joins a group, or replaces the metadata of a member.
@@ -268,15 +302,18 @@ impl Registry {
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
         check(&metadata).map_err(NameError::from)?;
-        let epoch = agent.map_or(Ok(Epoch(0)), |agent| self.check_agent(agent))?;
-        let old_claim = self.groups.claim(group, &(self.me, agent.cloned()));
-        if old_claim
-            .is_some_and(|old_claim| old_claim.metadata == metadata && old_claim.epoch == epoch)
-        {
-            return Ok(());
-        }
-        let since =
-            old_claim.map(|old_claim| old_claim.since).unwrap_or_else(|| claim_time(now, out));
+        let epoch = match agent {
+            Some(agent) => self.check_agent(agent)?,
+            None => Epoch(0),
+        };
+
+        let member = GroupMember { node: self.me, agent: agent.cloned() };
+        let since = match self.groups.claim(group, &member) {
+            Some(old) if old.metadata == metadata && old.epoch == epoch => return Ok(()),
+            Some(old) => old.since,
+            None => claim_time(now, out),
+        };
+
         let revision = self.next_revision(since.0);
         let claim = NameClaimRecord {
             epoch,
@@ -299,19 +336,21 @@ impl Registry {
         agent: Option<Name>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
-        let member = (self.me, agent);
+        let member = GroupMember { node: self.me, agent };
         if self.groups.claim(&group, &member).is_none() {
-            return Err(NameError::NotJoined { group, agent: member.1 }.into());
+            return Err(NameError::NotJoined { group, agent: member.agent }.into());
         }
-        publish_membership(&group, member.1.as_ref(), None, out);
+
+        publish_membership(&group, member.agent.as_ref(), None, out);
         Ok(())
     }
 
     /// Returns the epoch of an agent that runs on this node.
     pub(super) fn check_agent(&self, agent: &Name) -> Result<Epoch, CommandError> {
-        let local_owner = self.owner(agent).filter(|owner| owner.node == self.me);
-        let agent_epoch = local_owner.map(|owner| owner.epoch).filter(|epoch| *epoch != Epoch(0));
-        agent_epoch.ok_or_else(|| NameError::NotRunningHere { agent: agent.clone() }.into())
+        match self.owner(agent) {
+            Some(owner) if owner.node == self.me && owner.epoch != Epoch(0) => Ok(owner.epoch),
+            _ => Err(NameError::NotRunningHere { agent: agent.clone() }.into()),
+        }
     }
 
     /// Writes a claim of this node without consensus, to the backend of the namespace. The claim is
@@ -324,7 +363,8 @@ impl Registry {
     /// Removes a claim of this node that [`Self::write`] wrote.
     fn erase(&self, name: &Name, out: &mut Outbox) {
         if let Some(claim) = self.unleased_claim(name) {
-            self.claim_storage(name, claim.epoch != Epoch(0)).write(name, None, out);
+            let is_agent = claim.epoch != Epoch(0);
+            self.claim_storage(name, is_agent).write(name, None, out);
         }
     }
 

@@ -1,4 +1,7 @@
 //! Claims on one name, and the rule that selects the owner.
+//!
+//! Several nodes may claim a name at once, for example on both sides of a partition. Every node
+//! ranks the claims in the same way, so all agree on the owner without a vote (N1).
 
 use std::{cmp::Reverse, sync::Arc};
 
@@ -9,7 +12,11 @@ use covey_types::{
 };
 
 /// Node and its claim.
-pub(super) type Claimant = (NodeId, Arc<NameClaimRecord>);
+#[derive(Clone, Debug)]
+pub(super) struct Claimant {
+    pub(super) node: NodeId,
+    pub(super) claim: Arc<NameClaimRecord>,
+}
 
 /// Claims on one name, including those of nodes that are not live. Few names have several claims,
 /// so a single claim is stored without an allocation.
@@ -32,24 +39,26 @@ impl Claims {
 
     /// Returns the claim of `node`.
     pub(super) fn of(&self, node: NodeId) -> Option<&Arc<NameClaimRecord>> {
-        self.as_slice().iter().find(|(holder, _)| *holder == node).map(|(_, claim)| claim)
+        let claimant = self.as_slice().iter().find(|claimant| claimant.node == node)?;
+        Some(&claimant.claim)
     }
 
     /// Replaces the claim of `node`; `None` removes it.
     pub(super) fn put(&mut self, node: NodeId, claim: Option<Arc<NameClaimRecord>>) {
         let mut other_claimants = match std::mem::take(self) {
             Self::None => Vec::new(),
-            Self::One((holder, _)) if holder == node => Vec::new(),
+            Self::One(claimant) if claimant.node == node => Vec::new(),
             Self::One(claimant) => vec![claimant],
             Self::Many(mut claimants) => {
-                claimants.retain(|(holder, _)| *holder != node);
+                claimants.retain(|claimant| claimant.node != node);
                 claimants
             }
         };
+
         *self = match (claim, other_claimants.len()) {
-            (Some(claim), 0) => Self::One((node, claim)),
+            (Some(claim), 0) => Self::One(Claimant { node, claim }),
             (Some(claim), _) => {
-                other_claimants.push((node, claim));
+                other_claimants.push(Claimant { node, claim });
                 Self::Many(other_claimants)
             }
             (None, 0) => Self::None,
@@ -60,20 +69,31 @@ impl Claims {
 
     /// Returns the winning claim among the nodes for which `is_present` returns `true`.
     pub(super) fn owner(&self, is_present: impl Fn(NodeId) -> bool) -> Option<&Claimant> {
-        self.as_slice().iter().filter(|(node, _)| is_present(*node)).max_by_key(|claim| rank(claim))
+        self.as_slice()
+            .iter()
+            .filter(|claimant| is_present(claimant.node))
+            .max_by_key(|claimant| rank(claimant))
     }
 }
 
-/// Returns `true` if claim `claimant` ranks above `rival`.
+/// Returns `true` if `claimant` ranks above `rival`.
 pub(super) fn wins(claimant: &Claimant, rival: &Claimant) -> bool {
     rank(claimant) > rank(rival)
 }
 
-/// Hybrid-clock timestamp of a claim.
-type ClaimTime = (Wall, u32);
+/// Sort key of a claim: the higher epoch wins, then the earlier claim, then the smaller node id.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct ClaimRank {
+    epoch: Epoch,
+    /// Hybrid-clock timestamp of the claim.
+    since: Reverse<(Wall, u32)>,
+    node: Reverse<NodeId>,
+}
 
-/// Returns the sort key of a claim: the higher epoch wins, then the earlier claim, then the smaller
-/// node id.
-fn rank((node, claim): &Claimant) -> (Epoch, Reverse<(ClaimTime, NodeId)>) {
-    (claim.epoch, Reverse((claim.since, *node)))
+fn rank(claimant: &Claimant) -> ClaimRank {
+    ClaimRank {
+        epoch: claimant.claim.epoch,
+        since: Reverse(claimant.claim.since),
+        node: Reverse(claimant.node),
+    }
 }

@@ -1,5 +1,9 @@
 //! Names granted by consensus as this node has applied them, and the lease on the names of this
 //! node.
+//!
+//! A *grant* is the decision of the Raft group that a node owns a name. All grants to a node depend
+//! on a single lease, so one renewal keeps them all. A node stops using its names shortly before
+//! that lease ends, because the group may then grant them to another node.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -30,10 +34,17 @@ pub(super) struct NameGrants {
 struct NodeLease {
     /// Id of the request for the lease; `None` if no lease is requested.
     claim: Option<Epoch>,
-    /// Token of the lease, and end of its validity on this node.
-    granted: Option<(u64, Instant)>,
+    /// `None` before the lease is granted, and while it is invalid.
+    granted: Option<GrantedLease>,
     /// `true` if no name was held under the lease at its last renewal.
     idle: bool,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct GrantedLease {
+    token: u64,
+    /// End of the validity on this node, which is a margin before the end of the lease.
+    until: Instant,
 }
 
 impl NameGrants {
@@ -61,6 +72,7 @@ impl NameGrants {
         self.names.get(name).filter(|grant| grant.node != self.me || self.is_held(name, grant))
     }
 
+    /// Whether a grant to this node was made under the current lease, and has not been released.
     fn is_held(&self, name: &Name, grant: &NameLease) -> bool {
         self.token() == Some(grant.lease) && self.releasing.get(name) != Some(&grant.token)
     }
@@ -83,9 +95,11 @@ impl NameGrants {
     /// Stores the applied grant of a name; `None` removes it. A pending release of an earlier grant
     /// is then complete.
     pub(super) fn put(&mut self, name: &Name, grant: Option<NameLease>) {
-        if grant.as_ref().map(|grant| grant.token) != self.releasing.get(name).copied() {
+        let token = grant.as_ref().map(|grant| grant.token);
+        if token != self.releasing.get(name).copied() {
             self.releasing.remove(name);
         }
+
         match grant {
             Some(grant) => self.names.insert(name.clone(), grant),
             None => self.names.remove(name),
@@ -99,7 +113,7 @@ impl NameGrants {
 
     /// Returns the token of the lease while it is valid.
     pub(super) fn token(&self) -> Option<u64> {
-        self.lease.granted.map(|(token, _)| token)
+        self.lease.granted.map(|lease| lease.token)
     }
 
     /// Returns `true` if the lease is requested, or granted and not over.
@@ -107,6 +121,7 @@ impl NameGrants {
         self.lease.claim.is_some()
     }
 
+    /// Records that a new lease has been requested with the id `claim`.
     pub(super) fn begin_claim(&mut self, claim: Epoch) {
         self.lease = NodeLease { claim: Some(claim), ..NodeLease::default() };
     }
@@ -126,10 +141,13 @@ impl NameGrants {
         if self.lease.claim != Some(claim) {
             return false;
         }
+
         match lease_update {
             LeaseUpdate::Granted { token, until } => {
                 let until = until.ago(Self::MARGIN);
-                self.lease.granted = (now < until).then_some((token, until));
+                // A grant that arrives within the margin is already unusable.
+                self.lease.granted =
+                    if now < until { Some(GrantedLease { token, until }) } else { None };
             }
             LeaseUpdate::Lost { .. } => self.lease = NodeLease::default(),
         }
@@ -144,22 +162,25 @@ impl NameGrants {
 
     /// Returns the end of the lease's validity on this node.
     pub(super) fn until(&self) -> Option<Instant> {
-        self.lease.granted.map(|(_, until)| until)
+        self.lease.granted.map(|lease| lease.until)
     }
 
     /// Records at a renewal whether this node holds any name. Returns `true` if it held none at
     /// this renewal and at the previous one, so that the lease can be released.
     pub(super) fn update_idle(&mut self, holds_names: bool) -> bool {
-        let was_idle = std::mem::replace(&mut self.lease.idle, !holds_names);
-        was_idle && !holds_names
+        let was_idle = self.lease.idle;
+        self.lease.idle = !holds_names;
+        was_idle && self.lease.idle
     }
 
     /// Releases a name locally, before consensus does; returns `false` if this node does not hold
     /// it.
     pub(super) fn release(&mut self, name: &Name) -> bool {
-        let Some(grant) = self.grant_of(name).filter(|grant| self.is_held(name, grant)) else {
+        let Some(grant) = self.grant_of(name) else { return false };
+        if !self.is_held(name, grant) {
             return false;
-        };
+        }
+
         let token = grant.token;
         self.releasing.insert(name.clone(), token);
         true

@@ -19,23 +19,29 @@ use crate::name_registry::{
 };
 
 /// Group member: a node, or one of its agents.
-pub(super) type GroupMember = (NodeId, Option<Name>);
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct GroupMember {
+    pub(super) node: NodeId,
+    /// `None` if the node itself is the member.
+    pub(super) agent: Option<Name>,
+}
 
 /// Every group with its members, live or not.
 #[derive(Debug, Default)]
 pub struct Groups {
     groups: BTreeMap<Name, BTreeMap<GroupMember, Arc<NameClaimRecord>>>,
-    /// Memberships by node.
+    /// Memberships of each node: the group, and the agent that joined.
     by_node: BTreeMap<NodeId, BTreeSet<(Name, Option<Name>)>>,
 }
 
 impl Groups {
+    /// Returns the record with which a member joined `group`.
     pub(super) fn claim(
         &self,
         group: &Name,
-        member_id: &GroupMember,
+        member: &GroupMember,
     ) -> Option<&Arc<NameClaimRecord>> {
-        self.groups.get(group)?.get(member_id)
+        self.groups.get(group)?.get(member)
     }
 
     /// Returns the memberships of `node`: the group, and the agent that joined.
@@ -43,65 +49,86 @@ impl Groups {
         self.by_node.get(&node).into_iter().flatten()
     }
 
+    /// Returns the members of `group` that are on live nodes.
     pub(super) fn members(
         &self,
         group: &Name,
         is_present: impl Fn(NodeId) -> bool,
     ) -> Vec<MemberView> {
-        let members = self.groups.get(group).into_iter().flatten();
-        let live_members = members.filter(|((node, _), _)| is_present(*node));
-        live_members.map(|(member_id, claim)| member_view(member_id, claim)).collect()
+        let Some(members) = self.groups.get(group) else { return Vec::new() };
+
+        members
+            .iter()
+            .filter(|(member, _)| is_present(member.node))
+            .map(|(member, claim)| member_view(member, claim))
+            .collect()
     }
 
     /// Returns every group with a live member, and the number of live members.
     pub(super) fn sizes(&self, is_present: impl Fn(NodeId) -> bool) -> Vec<(Name, u32)> {
-        let size = |members: &BTreeMap<GroupMember, Arc<NameClaimRecord>>| {
-            let live_count = members.keys().filter(|(node, _)| is_present(*node)).count();
-            u32::try_from(live_count).unwrap_or(u32::MAX)
-        };
-        let sizes = self.groups.iter().map(|(group, members)| (group.clone(), size(members)));
-        sizes.filter(|(_, size)| *size > 0).collect()
+        let mut sizes = Vec::new();
+        for (group, members) in &self.groups {
+            let live_count = members.keys().filter(|member| is_present(member.node)).count();
+            if live_count > 0 {
+                sizes.push((group.clone(), u32::try_from(live_count).unwrap_or(u32::MAX)));
+            }
+        }
+        sizes
     }
 
-    /// Replaces the membership of `member_id` in `group`; `None` removes it. Watchers are notified
+    /// Replaces the membership of `member` in `group`; `None` removes it. Watchers are notified
     /// only if the node of the member is live (`is_live`).
     pub(super) fn put(
         &mut self,
         group: &Name,
-        member_id: GroupMember,
+        member: GroupMember,
         claim: Option<Arc<NameClaimRecord>>,
         is_live: bool,
         changes: &mut RecentChanges,
     ) {
-        let members = self.groups.entry(group.clone()).or_default();
-        let membership = (group.clone(), member_id.1.clone());
         let old = match &claim {
-            Some(claim) => {
-                self.by_node.entry(member_id.0).or_default().insert(membership);
-                members.insert(member_id.clone(), Arc::clone(claim))
-            }
-            None => {
-                if let Some(memberships) = self.by_node.get_mut(&member_id.0) {
-                    memberships.remove(&membership);
-                    if memberships.is_empty() {
-                        self.by_node.remove(&member_id.0);
-                    }
-                }
-                members.remove(&member_id)
-            }
+            Some(claim) => self.insert(group, &member, Arc::clone(claim)),
+            None => self.remove(group, &member),
         };
-        if members.is_empty() {
-            self.groups.remove(group);
-        }
         if !is_live || old == claim {
             return;
         }
+
+        // Watchers see a changed membership as a member that leaves and joins again.
         if let Some(old) = old {
-            changes.push(group, ChangedItem::Left(member_id.clone(), old));
+            changes.push(group, ChangedItem::Left(member.clone(), old));
         }
         if let Some(claim) = claim {
-            changes.push(group, ChangedItem::Joined(member_id, claim));
+            changes.push(group, ChangedItem::Joined(member, claim));
         }
+    }
+
+    /// Adds a membership to both maps, and returns the record that it replaces.
+    fn insert(
+        &mut self,
+        group: &Name,
+        member: &GroupMember,
+        claim: Arc<NameClaimRecord>,
+    ) -> Option<Arc<NameClaimRecord>> {
+        self.by_node.entry(member.node).or_default().insert((group.clone(), member.agent.clone()));
+        self.groups.entry(group.clone()).or_default().insert(member.clone(), claim)
+    }
+
+    /// Removes a membership from both maps, and returns its record.
+    fn remove(&mut self, group: &Name, member: &GroupMember) -> Option<Arc<NameClaimRecord>> {
+        if let Some(memberships) = self.by_node.get_mut(&member.node) {
+            memberships.remove(&(group.clone(), member.agent.clone()));
+            if memberships.is_empty() {
+                self.by_node.remove(&member.node);
+            }
+        }
+
+        let members = self.groups.get_mut(group)?;
+        let claim = members.remove(member);
+        if members.is_empty() {
+            self.groups.remove(group);
+        }
+        claim
     }
 
     /// Notifies watchers that the members on `node` joined or left their groups, because the node
@@ -113,12 +140,13 @@ impl Groups {
         changes: &mut RecentChanges,
     ) {
         for (group, agent) in self.of(node) {
-            let member_id = (node, agent.clone());
-            let Some(claim) = self.claim(group, &member_id).map(Arc::clone) else { continue };
+            let member = GroupMember { node, agent: agent.clone() };
+            let Some(claim) = self.claim(group, &member).map(Arc::clone) else { continue };
+
             let change = if present {
-                ChangedItem::Joined(member_id, claim)
+                ChangedItem::Joined(member, claim)
             } else {
-                ChangedItem::Left(member_id, claim)
+                ChangedItem::Left(member, claim)
             };
             changes.push(group, change);
         }

@@ -1,7 +1,11 @@
 //! Index of all held names, with a set of names for each facet.
+//!
+//! A *facet* is an attribute by which names can be searched, such as a namespace, a node or a
+//! metadata value. The registry updates the index whenever the entry of a name changes, and `query`
+//! uses the sets to avoid scanning all names.
 
 use std::{
-    collections::{BTreeMap, BTreeSet, btree_map::Entry},
+    collections::{BTreeMap, BTreeSet},
     sync::Arc,
 };
 
@@ -49,18 +53,28 @@ pub(super) enum Facet {
 pub struct NameIndex {
     rows: BTreeMap<Name, IndexEntry>,
     sets: BTreeMap<Facet, BTreeSet<Name>>,
-    /// Numbers of live names per namespace and node, as (names without an agent, names of agents).
-    counts: BTreeMap<String, BTreeMap<NodeId, (u32, u32)>>,
+    /// Numbers of live names per namespace and node.
+    counts: BTreeMap<String, BTreeMap<NodeId, LiveCounts>>,
     /// Totals of `counts` per node.
-    nodes: BTreeMap<NodeId, (u32, u32)>,
+    nodes: BTreeMap<NodeId, LiveCounts>,
+}
+
+/// Numbers of live names that a node owns.
+#[derive(Debug, Default)]
+struct LiveCounts {
+    /// Names without an agent.
+    names: u32,
+    /// Names of running agents.
+    agents: u32,
 }
 
 impl IndexEntry {
+    /// Returns the owner of the name; `None` for an agent that does not run.
     pub(super) fn owner(&self) -> Option<NameOwner> {
-        let node = self.node;
-        let epoch = self.claim.epoch;
-        let token = self.token;
-        self.state.is_live().then_some(NameOwner { node, epoch, token })
+        if !self.state.is_live() {
+            return None;
+        }
+        Some(NameOwner { node: self.node, epoch: self.claim.epoch, token: self.token })
     }
 
     pub(super) fn view(&self, name: &Name) -> NameView {
@@ -72,7 +86,10 @@ impl IndexEntry {
             epoch: *epoch,
             holder: holder.clone(),
             kind: offer.as_ref().map(|offer| offer.kind),
-            capabilities: offer.as_ref().map_or_else(Vec::new, |offer| offer.capabilities.clone()),
+            capabilities: offer
+                .as_ref()
+                .map(|offer| offer.capabilities.clone())
+                .unwrap_or_default(),
             metadata: metadata.clone(),
             revision: *revision,
             since: since.0,
@@ -83,23 +100,26 @@ impl IndexEntry {
     /// Returns the facets of the name, sorted and without duplicates.
     fn facets(&self, name: &Name) -> Vec<Facet> {
         let NameClaimRecord { metadata, holder, offer, .. } = &*self.claim;
-        let offer_facets = offer.iter().flat_map(|offer| {
-            let capability_facets = offer.capabilities.iter().cloned().map(Facet::Capability);
-            capability_facets.chain([Facet::Kind(offer.kind)])
-        });
-        let fields = metadata.iter().flat_map(|(field, values)| {
-            let value_facets =
-                values.0.iter().map(|value| Facet::Value(field.clone(), value.clone()));
-            value_facets.chain([Facet::Field(field.clone())])
-        });
-        let base_facets = [
+        let mut facets = vec![
             Facet::Namespace(name.namespace().to_owned()),
             Facet::Node(self.node),
             Facet::State(self.state),
         ];
-        let holder = holder.iter().cloned().map(Facet::Holder);
-        let mut facets: Vec<Facet> =
-            base_facets.into_iter().chain(holder).chain(offer_facets).chain(fields).collect();
+
+        if let Some(holder) = holder {
+            facets.push(Facet::Holder(holder.clone()));
+        }
+        if let Some(offer) = offer {
+            facets.push(Facet::Kind(offer.kind));
+            facets.extend(offer.capabilities.iter().cloned().map(Facet::Capability));
+        }
+        for (field, values) in metadata {
+            facets.push(Facet::Field(field.clone()));
+            for value in &values.0 {
+                facets.push(Facet::Value(field.clone(), value.clone()));
+            }
+        }
+
         facets.sort_unstable();
         facets.dedup();
         facets
@@ -115,6 +135,7 @@ impl NameIndex {
         &self.rows
     }
 
+    /// Returns the names that have `facet`; `None` if no name has it.
     pub(super) fn set(&self, facet: &Facet) -> Option<&BTreeSet<Name>> {
         self.sets.get(facet)
     }
@@ -141,48 +162,69 @@ impl NameIndex {
     /// Returns the number of agents that run on `node`.
     #[must_use]
     pub fn agents_on(&self, node: NodeId) -> u32 {
-        self.nodes.get(&node).map_or(0, |(_, agents)| *agents)
+        self.nodes.get(&node).map_or(0, |counts| counts.agents)
     }
 
     /// Returns every namespace with a live name, and the counts of each node in it.
     pub(super) fn namespaces(&self) -> impl Iterator<Item = (&String, Vec<NodeNames>)> {
         self.counts.iter().map(|(namespace, nodes)| {
-            let to_node_names = |(node, (names, agents)): (&NodeId, &(u32, u32))| NodeNames {
-                node: *node,
-                names: *names,
-                agents: *agents,
-            };
-            (namespace, nodes.iter().map(to_node_names).collect())
+            let mut node_names = Vec::new();
+            for (&node, counts) in nodes {
+                node_names.push(NodeNames { node, names: counts.names, agents: counts.agents });
+            }
+            (namespace, node_names)
         })
     }
 
     /// Replaces the entry of `name`, and returns the old one.
     pub(super) fn put(&mut self, name: &Name, row: Option<IndexEntry>) -> Option<IndexEntry> {
-        let new_facets = row.as_ref().map_or_else(Vec::new, |row| row.facets(name));
-        self.update_counts(name, row.as_ref(), CountDirection::Increment);
+        let mut new_facets = Vec::new();
         let old_row = match row {
-            Some(row) => self.rows.insert(name.clone(), row),
+            Some(row) => {
+                new_facets = row.facets(name);
+                self.update_counts(name, &row, CountDirection::Increment);
+                self.rows.insert(name.clone(), row)
+            }
             None => self.rows.remove(name),
         };
-        self.update_counts(name, old_row.as_ref(), CountDirection::Decrement);
-        let old_facets = old_row.as_ref().map_or_else(Vec::new, |row| row.facets(name));
-        for facet in old_facets.iter().filter(|facet| new_facets.binary_search(facet).is_err()) {
-            if let Some(set) = self.sets.get_mut(facet) {
+
+        let mut old_facets = Vec::new();
+        if let Some(old_row) = &old_row {
+            old_facets = old_row.facets(name);
+            self.update_counts(name, old_row, CountDirection::Decrement);
+        }
+
+        self.update_sets(name, &old_facets, new_facets);
+        old_row
+    }
+
+    /// Updates the sets of the facets that `name` has lost or gained. Both lists must be sorted.
+    fn update_sets(&mut self, name: &Name, old_facets: &[Facet], new_facets: Vec<Facet>) {
+        for facet in old_facets {
+            let is_lost = new_facets.binary_search(facet).is_err();
+            if is_lost && let Some(set) = self.sets.get_mut(facet) {
                 set.remove(name);
                 if set.is_empty() {
                     self.sets.remove(facet);
                 }
             }
         }
-        for facet in new_facets.into_iter().filter(|facet| old_facets.binary_search(facet).is_err())
-        {
-            self.sets.entry(facet).or_default().insert(name.clone());
+
+        for facet in new_facets {
+            let is_gained = old_facets.binary_search(&facet).is_err();
+            if is_gained {
+                self.sets.entry(facet).or_default().insert(name.clone());
+            }
         }
-        old_row
     }
 
-    fn update_counts(&mut self, name: &Name, row: Option<&IndexEntry>, direction: CountDirection) {
-        let Some(row) = row.filter(|row| row.state.is_live()) else { return };
+    /// Adds a live name to the counts of its namespace and its node, or subtracts it.
+    fn update_counts(&mut self, name: &Name, row: &IndexEntry, direction: CountDirection) {
+        if !row.state.is_live() {
+            return;
+        }
+
+        // Unlike `entry`, this allocates a key only for a new namespace.
         let namespace = name.namespace();
         if !self.counts.contains_key(namespace) {
             self.counts.insert(namespace.to_owned(), BTreeMap::new());
@@ -193,6 +235,7 @@ impl NameIndex {
                 self.counts.remove(namespace);
             }
         }
+
         adjust_count(&mut self.nodes, row, direction);
     }
 }
@@ -206,21 +249,19 @@ enum CountDirection {
 
 /// Adds or removes one name in the counts of its node; a node without names is removed.
 fn adjust_count(
-    nodes: &mut BTreeMap<NodeId, (u32, u32)>,
+    nodes: &mut BTreeMap<NodeId, LiveCounts>,
     row: &IndexEntry,
     direction: CountDirection,
 ) {
-    let mut entry = match nodes.entry(row.node) {
-        Entry::Occupied(entry) => entry,
-        Entry::Vacant(entry) => entry.insert_entry((0, 0)),
-    };
-    let (names, agents) = entry.get_mut();
-    let count = if row.claim.epoch == Epoch(0) { names } else { agents };
+    let counts = nodes.entry(row.node).or_default();
+    let is_agent = row.claim.epoch != Epoch(0);
+    let count = if is_agent { &mut counts.agents } else { &mut counts.names };
     *count = match direction {
         CountDirection::Increment => *count + 1,
         CountDirection::Decrement => count.saturating_sub(1),
     };
-    if *entry.get() == (0, 0) {
-        entry.remove();
+
+    if counts.names == 0 && counts.agents == 0 {
+        nodes.remove(&row.node);
     }
 }

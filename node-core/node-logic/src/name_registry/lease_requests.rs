@@ -1,4 +1,10 @@
 //! Requests of this node to consensus about names, and the commands that wait for the responses.
+//!
+//! In a namespace with the backend `consensus`, the Raft group grants and releases names. A
+//! client's *command* may list many names, so it is split into *requests* of limited size, and gets
+//! its reply when all of them are answered and applied here. *Background requests* have no client:
+//! they ask for names that were claimed under another backend, and commit releases that this node
+//! has already made locally.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -30,6 +36,7 @@ use crate::{
 /// Pending requests.
 #[derive(Debug, Default)]
 pub(super) struct LeaseRequests {
+    /// Reachable voters. Without a quorum, commands fail at once.
     voters: Voters,
     /// Claim requests that wait for the lease of this node.
     queue: VecDeque<LeaseRequest>,
@@ -37,7 +44,9 @@ pub(super) struct LeaseRequests {
     in_flight: BTreeMap<Ticket, LeaseRequest>,
     /// Requests that are sent at the end of the step.
     outgoing: Vec<(Ticket, NameLeaseCommand)>,
+    /// Commands of clients that wait for consensus.
     commands: BTreeMap<Ticket, PendingCommand>,
+    /// Replies that the node has yet to collect.
     answers: Vec<WaitReply>,
     /// Time of the next retry of background requests.
     retry_at: Instant,
@@ -53,11 +62,26 @@ type NameRelease = (Name, u64);
 #[derive(Clone, Debug)]
 struct LeaseRequest {
     command: NameLeaseCommand,
-    /// Ticket of the command that caused the request, and the positions of the requested names in
-    /// that command; `None` for a background request.
-    origin: Option<(Ticket, Vec<usize>)>,
+    /// `None` for a background request.
+    origin: Option<RequestOrigin>,
     /// `true` if the request is repeated because its lease had expired at the first attempt.
     is_retry: bool,
+}
+
+/// Command that caused a request.
+#[derive(Clone, Debug)]
+struct RequestOrigin {
+    ticket: Ticket,
+    /// Position in the command of each name in the request.
+    positions: Vec<usize>,
+}
+
+impl LeaseRequest {
+    /// Creates a first attempt; without a `ticket` it is a background request.
+    fn new(command: NameLeaseCommand, ticket: Option<Ticket>, positions: Vec<usize>) -> Self {
+        let origin = ticket.map(|ticket| RequestOrigin { ticket, positions });
+        Self { command, origin, is_retry: false }
+    }
 }
 
 /// Command with names that wait for consensus.
@@ -126,9 +150,11 @@ impl Registry {
         if !self.grants.on_lease_update(now.at, claim, lease_update) {
             return;
         }
+
         if old_token != self.grants.token() {
             self.resolve_own_names(gossip, out);
         }
+
         if self.grants.token().is_some() {
             for request in std::mem::take(&mut self.lease_requests.queue) {
                 self.send(request, out);
@@ -136,6 +162,7 @@ impl Registry {
             self.send_background_requests(now, out);
             self.release_lease_if_idle(out);
         } else if !self.grants.is_requested() {
+            // The lease is lost, so the claims that waited for it fail.
             for request in std::mem::take(&mut self.lease_requests.queue) {
                 let failure = self.unavailable_error();
                 self.finish(request, Err(failure));
@@ -155,22 +182,27 @@ impl Registry {
         gossip: &GossipState,
         out: &mut Outbox,
     ) {
-        let mut names: BTreeMap<Name, Option<NameLease>> = names.into_iter().collect();
+        let mut changes: BTreeMap<Name, Option<NameLease>> = BTreeMap::new();
         if whole {
-            // Every known grant that `names` does not list is removed.
-            let removals = self.grants.iter().map(|(name, _)| (name.clone(), None));
-            names = removals.chain(std::mem::take(&mut names)).collect();
+            // Every known grant is removed, unless `names` lists it again.
+            changes.extend(self.grants.iter().map(|(name, _)| (name.clone(), None)));
         }
+        changes.extend(names);
+
         self.grants.set_applied(index);
-        for (name, grant) in names {
+        for (name, grant) in changes {
             self.change_own_claim(&name, |registry| registry.grants.put(&name, grant));
-            let holder = self.grants.grant_of(&name).and_then(|grant| grant.claim.holder.clone());
+
             // A name is released if its agent ended while the request was pending.
-            if holder.is_some_and(|agent| self.check_agent(&agent).is_err()) {
+            if let Some(own_grant) = self.grants.grant_of(&name)
+                && let Some(agent) = &own_grant.claim.holder
+                && self.check_agent(agent).is_err()
+            {
                 self.grants.release(&name);
             }
             self.resolve_owner(&name, gossip, out);
         }
+
         self.reply_to_finished_commands();
         self.send_background_requests(now, out);
     }
@@ -185,14 +217,19 @@ impl Registry {
         out: &mut Outbox,
     ) {
         let Some(mut request) = self.lease_requests.in_flight.remove(&ticket) else { return };
+
+        // If the lease ended before the request was committed, try once more with a new lease.
         if result == Err(NameCommandError::Refused(NameLeaseError::Lapsed)) && !request.is_retry {
             request.is_retry = true;
             self.release_lease(gossip, out);
             self.submit(now, request, out);
             return;
         }
-        // These errors mean that the release was not committed, so the names are still held.
-        if let (NameLeaseCommand::Release { names }, Some(_)) = (&request.command, &request.origin)
+
+        // These errors mean that the release was not committed, so the client's names are still
+        // held. A background release stays pending instead, and is retried.
+        if let NameLeaseCommand::Release { names } = &request.command
+            && request.origin.is_some()
             && matches!(result, Err(NameCommandError::NoQuorum(_) | NameCommandError::NoLeader))
         {
             for (name, token) in names {
@@ -200,6 +237,7 @@ impl Registry {
                 self.resolve_owner(name, gossip, out);
             }
         }
+
         self.finish(request, result);
         self.reply_to_finished_commands();
     }
@@ -239,6 +277,7 @@ impl Registry {
         let mut names = Vec::new();
         let mut claims = Vec::new();
         let mut releases = Vec::new();
+
         for (position, (name, step)) in steps.into_iter().enumerate() {
             let result = match step {
                 Ok(NameStep::Done) => Some(Ok(())),
@@ -263,10 +302,12 @@ impl Registry {
             };
             names.push((name, result));
         }
+
         let command = PendingCommand { form, names, index: 0 };
         if claims.is_empty() && releases.is_empty() {
             return command.outcome().map(Some);
         }
+
         self.lease_requests.commands.insert(ticket, command);
         self.submit_all(now, Some(ticket), claims, releases, out);
         Ok(None)
@@ -284,18 +325,12 @@ impl Registry {
         if !self.lease_requests.voters.has_quorum() {
             return Err(no_quorum(self.lease_requests.voters));
         }
+
+        // `finish` fills in the revision from the response.
         let names = vec![(name.clone(), None)];
         let command = PendingCommand { form: ReplyForm::Revision(0), names, index: 0 };
         self.lease_requests.commands.insert(ticket, command);
-        self.submit(
-            now,
-            LeaseRequest {
-                command: lease_command,
-                origin: Some((ticket, vec![0])),
-                is_retry: false,
-            },
-            out,
-        );
+        self.submit(now, LeaseRequest::new(lease_command, Some(ticket), vec![0]), out);
         Ok(())
     }
 
@@ -308,19 +343,17 @@ impl Registry {
         releases: Vec<Positioned<NameRelease>>,
         out: &mut Outbox,
     ) {
-        let origin_of = |positions: Vec<usize>| ticket.map(|ticket| (ticket, positions));
-        let mut commands = Vec::new();
         for batch in split_into_batches(claims, NameClaim::size) {
             let (positions, names) = batch.into_iter().unzip();
             // `send` fills in the token of the lease.
-            commands.push((origin_of(positions), NameLeaseCommand::Claim { lease: 0, names }));
+            let command = NameLeaseCommand::Claim { lease: 0, names };
+            self.submit(now, LeaseRequest::new(command, ticket, positions), out);
         }
+
         for batch in split_into_batches(releases, |(name, _)| name.as_str().len()) {
             let (positions, names) = batch.into_iter().unzip();
-            commands.push((origin_of(positions), NameLeaseCommand::Release { names }));
-        }
-        for (origin, command) in commands {
-            self.submit(now, LeaseRequest { command, origin, is_retry: false }, out);
+            let command = NameLeaseCommand::Release { names };
+            self.submit(now, LeaseRequest::new(command, ticket, positions), out);
         }
     }
 
@@ -329,8 +362,10 @@ impl Registry {
     fn submit(&mut self, now: Now, request: LeaseRequest, out: &mut Outbox) {
         let is_claim = matches!(request.command, NameLeaseCommand::Claim { .. });
         if !is_claim || self.grants.token().is_some() {
-            return self.send(request, out);
+            self.send(request, out);
+            return;
         }
+
         self.lease_requests.queue.push_back(request);
         if !self.grants.is_requested() {
             let lock = LockKey::names(self.me);
@@ -340,12 +375,14 @@ impl Registry {
         }
     }
 
+    /// Queues a request for the end of the step. A claim gets the token of the current lease.
     fn send(&mut self, mut request: LeaseRequest, out: &mut Outbox) {
-        if let (NameLeaseCommand::Claim { lease, .. }, Some(token)) =
-            (&mut request.command, self.grants.token())
+        if let NameLeaseCommand::Claim { lease, .. } = &mut request.command
+            && let Some(token) = self.grants.token()
         {
             *lease = token;
         }
+
         let ticket = out.ticket();
         self.lease_requests.outgoing.push((ticket, request.command.clone()));
         self.lease_requests.in_flight.insert(ticket, request);
@@ -361,14 +398,16 @@ impl Registry {
     /// Sends the requests that no command waits for: claims on the names in `ungranted`, and
     /// releases of the names that this node has released locally.
     pub(super) fn send_background_requests(&mut self, now: Now, out: &mut Outbox) {
-        let is_due =
-            self.lease_requests.retry_at <= now.at && self.lease_requests.voters.has_quorum();
-        if !is_due || self.lease_requests.has_background_requests() || !self.has_background_work() {
+        let is_due = self.next_background_retry().is_some_and(|retry_at| retry_at <= now.at);
+        if !is_due {
             return;
         }
         self.lease_requests.retry_at = now.at + LeaseRequests::RETRY_INTERVAL;
-        let to_claim = |name: &Name| {
-            let claim = self.unleased_claim(name)?;
+
+        // There is no command, so the positions of the names are unused and all 0.
+        let mut claims = Vec::new();
+        for name in &self.ungranted {
+            let Some(claim) = self.unleased_claim(name) else { continue };
             let released_token = self.grants.releasing().get(name).copied();
             let name_claim = NameClaim {
                 name: name.clone(),
@@ -378,12 +417,17 @@ impl Registry {
                 revision: claim.revision,
                 metadata: claim.metadata.clone(),
             };
-            Some((0, name_claim))
-        };
-        let claims = self.ungranted.iter().filter_map(to_claim).collect();
-        let releasing = self.grants.releasing().iter();
-        let releasing = releasing.filter(|(name, _)| !self.ungranted.contains(*name));
-        let releases = releasing.map(|(name, token)| (0, (name.clone(), *token))).collect();
+            claims.push((0, name_claim));
+        }
+
+        let mut releases = Vec::new();
+        for (name, token) in self.grants.releasing() {
+            // A name that is claimed again needs no release: the claim replaces the old grant.
+            if !self.ungranted.contains(name) {
+                releases.push((0, (name.clone(), *token)));
+            }
+        }
+
         self.submit_all(now, None, claims, releases, out);
     }
 
@@ -397,9 +441,10 @@ impl Registry {
         let is_retry_needed = self.has_background_work()
             && self.lease_requests.voters.has_quorum()
             && !self.lease_requests.has_background_requests();
-        is_retry_needed.then_some(self.lease_requests.retry_at)
+        if is_retry_needed { Some(self.lease_requests.retry_at) } else { None }
     }
 
+    /// Gives up the lease if this node had no use for it at two renewals in a row.
     fn release_lease_if_idle(&mut self, out: &mut Outbox) {
         let holds_names = self.grants.iter().any(|(_, grant)| grant.node == self.me)
             || !self.lease_requests.in_flight.is_empty();
@@ -416,37 +461,38 @@ impl Registry {
         request: LeaseRequest,
         result: Result<NameLeaseResponse, NameCommandError>,
     ) {
-        let Some((ticket, positions)) = request.origin else { return };
+        let Some(RequestOrigin { ticket, positions }) = request.origin else { return };
         let Some(command) = self.lease_requests.commands.get_mut(&ticket) else { return };
-        let mut refusals: BTreeMap<usize, NameLeaseError> = BTreeMap::new();
         if let Ok(response) = &result {
             command.index = command.index.max(response.index());
         }
-        let failure = match result {
-            Ok(NameLeaseResponse::Claimed { refused: refused_names, .. }) => {
-                let to_index =
-                    |request_position: u32| usize::try_from(request_position).unwrap_or(usize::MAX);
-                refusals.extend(
-                    refused_names
-                        .into_iter()
-                        .map(|(request_position, reason)| (to_index(request_position), reason)),
-                );
-                None
+
+        // A request can fail as a whole, or succeed with some of its names refused.
+        let mut failure = None;
+        let mut refusals: BTreeMap<usize, NameLeaseError> = BTreeMap::new();
+        match result {
+            Ok(NameLeaseResponse::Claimed { refused, .. }) => {
+                for (position, reason) in refused {
+                    refusals.insert(usize::try_from(position).unwrap_or(usize::MAX), reason);
+                }
             }
             Ok(NameLeaseResponse::MetadataSet { revision, .. }) => {
                 command.form = ReplyForm::Revision(revision);
-                None
             }
-            Ok(NameLeaseResponse::Released { .. }) => None,
-            Err(failure) => Some(failure),
-        };
+            Ok(NameLeaseResponse::Released { .. }) => {}
+            Err(error) => failure = Some(error),
+        }
+
         for (request_position, position) in positions.into_iter().enumerate() {
             let Some((name, outcome)) = command.names.get_mut(position) else { continue };
-            let reason = refusals
-                .remove(&request_position)
-                .map(NameCommandError::Refused)
-                .or_else(|| failure.clone());
-            *outcome = Some(reason.map_or(Ok(()), |reason| Err(to_command_error(name, reason))));
+            let error = match refusals.remove(&request_position) {
+                Some(refusal) => Some(NameCommandError::Refused(refusal)),
+                None => failure.clone(),
+            };
+            *outcome = match error {
+                Some(error) => Some(Err(to_command_error(name, error))),
+                None => Some(Ok(())),
+            };
         }
     }
 
@@ -454,24 +500,15 @@ impl Registry {
     /// entries of that command.
     fn reply_to_finished_commands(&mut self) {
         let applied_index = self.grants.index();
-        let is_finished = |command: &PendingCommand| {
-            command.index <= applied_index
-                && command.names.iter().all(|(_, outcome)| outcome.is_some())
-        };
-        let tickets: Vec<Ticket> = self
-            .lease_requests
-            .commands
-            .iter()
-            .filter(|(_, command)| is_finished(command))
-            .map(|(ticket, _)| *ticket)
-            .collect();
-        for ticket in tickets {
-            if let Some(command) = self.lease_requests.commands.remove(&ticket) {
-                self.lease_requests.answers.push((ticket, command.outcome()));
-            }
+        let LeaseRequests { commands, answers, .. } = &mut self.lease_requests;
+
+        let finished = commands.extract_if(.., |_, command| command.is_finished(applied_index));
+        for (ticket, command) in finished {
+            answers.push((ticket, command.outcome()));
         }
     }
 
+    /// Returns the likely reason why consensus did not grant the lease.
     fn unavailable_error(&self) -> NameCommandError {
         let voters = self.lease_requests.voters;
         if voters.has_quorum() {
@@ -481,9 +518,15 @@ impl Registry {
         }
     }
 
+    /// Determines the owners of the names granted to this node again, after its lease has changed.
     fn resolve_own_names(&mut self, gossip: &GossipState, out: &mut Outbox) {
-        let own_names = self.grants.iter().filter(|(_, grant)| grant.node == self.me);
-        let own_names: BTreeSet<Name> = own_names.map(|(name, _)| name.clone()).collect();
+        let own_names: BTreeSet<Name> = self
+            .grants
+            .iter()
+            .filter(|(_, grant)| grant.node == self.me)
+            .map(|(name, _)| name.clone())
+            .collect();
+
         for name in own_names {
             self.resolve_owner(&name, gossip, out);
         }
@@ -491,11 +534,17 @@ impl Registry {
 }
 
 impl PendingCommand {
+    fn is_finished(&self, applied_index: u64) -> bool {
+        self.index <= applied_index && self.names.iter().all(|(_, outcome)| outcome.is_some())
+    }
+
+    /// Builds the reply. Unless it lists every name, the first error fails the whole command.
     fn outcome(self) -> Result<CommandOutcome, CommandError> {
         let outcomes = self
             .names
             .into_iter()
             .map(|(_, outcome)| outcome.unwrap_or(Err(NameError::Unknown.into())));
+
         match self.form {
             ReplyForm::Names => Ok(CommandOutcome::Names(outcomes.collect())),
             ReplyForm::Count => {
@@ -519,6 +568,7 @@ fn split_into_batches<T>(
     let mut batches = Vec::new();
     let mut batch = Vec::new();
     let mut bytes = 0;
+
     for (position, item) in items {
         let item_bytes = size(&item);
         let is_full = batch.len() == NameLeaseCommand::MAX_NAMES
@@ -527,9 +577,11 @@ fn split_into_batches<T>(
             batches.push(std::mem::take(&mut batch));
             bytes = 0;
         }
+
         bytes += item_bytes;
         batch.push((position, item));
     }
+
     if !batch.is_empty() {
         batches.push(batch);
     }

@@ -1,4 +1,9 @@
 //! State transitions of the registry.
+//!
+//! [`Registry`] mirrors the claims and agent statuses that nodes publish by gossip, and determines
+//! the owner of a name again whenever one of them changes. Even the claims of this node arrive that
+//! way, as internal events. A claim is *unleased* if a node made it on its own, and a *grant* if
+//! consensus decided it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,6 +24,7 @@ use crate::{
         Groups, MemberView, NameIndex, RecentChanges,
         entry::Claims,
         grants::NameGrants,
+        group::GroupMember,
         lease_requests::LeaseRequests,
         waiting::{WaitReply, WaitingCommands},
     },
@@ -38,7 +44,7 @@ pub struct Registry {
     pub(super) groups: Groups,
     pub(super) changes: RecentChanges,
     pub(super) waiting_commands: WaitingCommands,
-    /// Nodes with a losing claim on each name, whose conflict watchers were already notified of.
+    /// Nodes with a losing claim on each name. Watchers already know of these conflicts.
     pub(super) conflicts: BTreeMap<Name, BTreeSet<NodeId>>,
     /// Live nodes. Only their claims can win.
     pub(super) present: BTreeSet<NodeId>,
@@ -104,14 +110,30 @@ impl Registry {
     /// Returns the claim of `node` on `name`.
     #[must_use]
     pub fn claim(&self, name: &Name, node: NodeId) -> Option<&NameClaimRecord> {
-        let unleased = self.claims.get(name).and_then(|claims| claims.of(node));
-        let find_grant = || self.grants.get(name).filter(|grant| grant.node == node);
-        unleased.or_else(|| find_grant().map(|grant| &grant.claim)).map(|claim| &**claim)
+        if let Some(claims) = self.claims.get(name)
+            && let Some(claim) = claims.of(node)
+        {
+            return Some(claim.as_ref());
+        }
+
+        let grant = self.grants.get(name).filter(|grant| grant.node == node)?;
+        Some(grant.claim.as_ref())
     }
 
     /// Returns the claim of this node on `name` in a backend other than `consensus`.
     pub(super) fn unleased_claim(&self, name: &Name) -> Option<&Arc<NameClaimRecord>> {
         self.claims.get(name)?.of(self.me)
+    }
+
+    /// Whether this node has an unleased claim on `name` that a client registered, as opposed to
+    /// the claim of an agent on its own name.
+    pub(super) fn has_unleased_registration(&self, name: &Name) -> bool {
+        self.unleased_claim(name).is_some_and(|claim| claim.epoch == Epoch(0))
+    }
+
+    /// Whether `name` is in a namespace with the backend `consensus`.
+    pub(super) fn uses_consensus(&self, name: &Name) -> bool {
+        self.backend(name.namespace()) == NameBackend::Consensus
     }
 
     /// Returns the backend of a namespace.
@@ -214,6 +236,7 @@ impl Registry {
         }
     }
 
+    /// Mirrors a record that the node `origin` has published or removed.
     fn on_record(
         &mut self,
         origin: NodeId,
@@ -224,8 +247,9 @@ impl Registry {
         let value = gossip.record_of(origin, key);
         let claim = match value {
             Some(NodeRecord::Claim(claim)) => Some(Arc::clone(claim)),
-            Some(_) | None => None,
+            _ => None,
         };
+
         match key {
             NodeRecordKey::Summary
             | NodeRecordKey::Views
@@ -244,40 +268,46 @@ impl Registry {
                 if origin == self.me && claim.is_none() && self.is_local_claim(name) => {}
             NodeRecordKey::Claim(name) => self.put_claim(origin, name, claim, gossip, out),
             NodeRecordKey::Agent(name) => {
-                match value {
-                    Some(NodeRecord::Agent(status)) => {
-                        let statuses = self.statuses.entry(name.clone()).or_default();
-                        statuses.insert(origin, Arc::clone(status));
-                    }
-                    Some(_) | None => {
-                        if let Some(statuses) = self.statuses.get_mut(name) {
-                            statuses.remove(&origin);
-                            if statuses.is_empty() {
-                                self.statuses.remove(name);
-                            }
-                        }
-                    }
+                if let Some(NodeRecord::Agent(status)) = value {
+                    let statuses = self.statuses.entry(name.clone()).or_default();
+                    statuses.insert(origin, Arc::clone(status));
+                } else {
+                    self.remove_status(origin, name);
                 }
                 self.resolve_owner(name, gossip, out);
             }
             NodeRecordKey::Joined(membership) => {
                 let is_live = self.present.contains(&origin);
-                let member = (origin, membership.agent.clone());
+                let member = GroupMember { node: origin, agent: membership.agent.clone() };
                 self.groups.put(&membership.group, member, claim, is_live, &mut self.changes);
             }
         }
     }
 
+    fn remove_status(&mut self, origin: NodeId, name: &Name) {
+        let Some(statuses) = self.statuses.get_mut(name) else { return };
+        statuses.remove(&origin);
+        if statuses.is_empty() {
+            self.statuses.remove(name);
+        }
+    }
+
     /// Updates the index entries of an agent and its replicas after a change of the specification.
     fn on_spec(&mut self, name: &Name, gossip: &GossipState, out: &mut Outbox) {
-        let has_prefix = |(agent, _): &(&Name, _)| agent.as_str().starts_with(name.as_str());
-        let matching_statuses = self.statuses.range(name.clone()..).take_while(has_prefix);
-        let names: Vec<Name> = matching_statuses.map(|(agent, _)| agent.clone()).collect();
+        // Replicas are called `NAME.1`, `NAME.2` and so on, so a search by prefix finds them all.
+        let names: Vec<Name> = self
+            .statuses
+            .range(name.clone()..)
+            .take_while(|(agent, _)| agent.as_str().starts_with(name.as_str()))
+            .map(|(agent, _)| agent.clone())
+            .collect();
+
         for agent in names {
             self.resolve_owner(&agent, gossip, out);
         }
     }
 
+    /// Reconsiders the names and memberships of a node that has become live or absent (N3).
     fn on_liveness(
         &mut self,
         node: NodeId,
@@ -291,17 +321,25 @@ impl Registry {
         if has_changed {
             self.groups.on_liveness_change(node, present, &mut self.changes);
         }
+
         for (key, _) in gossip.records_of(node) {
             if let NodeRecordKey::Claim(name) | NodeRecordKey::Agent(name) = key {
                 self.resolve_owner(name, gossip, out);
             }
         }
-        let grants = self.grants.iter().filter(|(_, grant)| grant.node == node);
-        for name in grants.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
+
+        let granted_names: Vec<Name> = self
+            .grants
+            .iter()
+            .filter(|(_, grant)| grant.node == node)
+            .map(|(name, _)| name.clone())
+            .collect();
+        for name in granted_names {
             self.resolve_owner(&name, gossip, out);
         }
     }
 
+    /// Claims the name of an agent that has begun to run on this node.
     fn on_agent_started(&mut self, now: Now, spec: &AgentSpec, epoch: Epoch, out: &mut Outbox) {
         let since = claim_time(now, out);
         let claim = NameClaimRecord {
@@ -325,10 +363,15 @@ impl Registry {
         if self.claim(agent, self.me).is_none_or(|claim| claim.epoch != epoch) {
             return;
         }
-        let held_names = self.names_by_agent.get(agent).into_iter().flatten();
-        for name in [agent.clone()].into_iter().chain(held_names.cloned()).collect::<Vec<_>>() {
+
+        let mut names = vec![agent.clone()];
+        if let Some(held_names) = self.names_by_agent.get(agent) {
+            names.extend(held_names.iter().cloned());
+        }
+        for name in names {
             self.release_everywhere(&name, gossip, out);
         }
+
         for (group, member) in self.groups.of(self.me) {
             if member.as_ref() == Some(agent) {
                 publish_membership(group, Some(agent), None, out);
@@ -336,6 +379,7 @@ impl Registry {
         }
     }
 
+    /// Replaces or removes the unleased claim of `origin`, and determines the owner again.
     fn put_claim(
         &mut self,
         origin: NodeId,
@@ -347,51 +391,63 @@ impl Registry {
         if origin == self.me && claim.is_none() {
             self.handed_off.remove(name);
         }
+
         // Later revisions of this node must exceed this one, even if it comes from a clock that is
         // far ahead.
-        self.revision = self.revision.max(claim.as_ref().map_or(0, |claim| claim.revision));
-        let put = |registry: &mut Self| {
-            let claims = registry.claims.entry(name.clone()).or_default();
-            claims.put(origin, claim);
-            if claims.as_slice().is_empty() {
-                registry.claims.remove(name);
-            }
-        };
+        if let Some(claim) = &claim {
+            self.revision = self.revision.max(claim.revision);
+        }
+
         if origin == self.me {
-            self.change_own_claim(name, put);
+            self.change_own_claim(name, |registry| registry.store_claim(origin, name, claim));
             self.track_ungranted(name);
         } else {
-            put(self);
+            self.store_claim(origin, name, claim);
         }
+
         self.resolve_owner(name, gossip, out);
+    }
+
+    fn store_claim(&mut self, origin: NodeId, name: &Name, claim: Option<Arc<NameClaimRecord>>) {
+        let claims = self.claims.entry(name.clone()).or_default();
+        claims.put(origin, claim);
+        if claims.as_slice().is_empty() {
+            self.claims.remove(name);
+        }
     }
 
     /// Returns `true` if this node holds `name` without replicating it.
     fn is_local_claim(&self, name: &Name) -> bool {
-        self.backend(name.namespace()) == NameBackend::Local
-            && self.unleased_claim(name).is_some_and(|claim| claim.epoch == Epoch(0))
+        self.backend(name.namespace()) == NameBackend::Local && self.has_unleased_registration(name)
     }
 
     /// Runs `change`, which may alter the claim of this node on `name`, and updates `own_count` and
     /// `names_by_agent` accordingly.
     pub(super) fn change_own_claim(&mut self, name: &Name, change: impl FnOnce(&mut Self)) {
-        let before = self.own_claim(name).map(|claim| claim.holder.clone());
+        let before = self.own_claim(name).cloned();
         change(self);
-        let after = self.own_claim(name).map(|claim| claim.holder.clone());
-        self.own_count =
-            self.own_count + usize::from(after.is_some()) - usize::from(before.is_some());
-        let old_holder = before.flatten();
-        let new_holder = after.flatten();
+        let after = self.own_claim(name).cloned();
+
+        match (&before, &after) {
+            (None, Some(_)) => self.own_count += 1,
+            (Some(_), None) => self.own_count -= 1,
+            _ => {}
+        }
+
+        let old_holder = before.and_then(|claim| claim.holder.clone());
+        let new_holder = after.and_then(|claim| claim.holder.clone());
         if old_holder == new_holder {
             return;
         }
-        if let Some(names) =
-            old_holder.as_ref().and_then(|holder| self.names_by_agent.get_mut(holder))
+
+        if let Some(holder) = old_holder
+            && let Some(names) = self.names_by_agent.get_mut(&holder)
         {
             names.remove(name);
+            if names.is_empty() {
+                self.names_by_agent.remove(&holder);
+            }
         }
-        self.names_by_agent
-            .retain(|holder, names| Some(holder) != old_holder.as_ref() || !names.is_empty());
         if let Some(holder) = new_holder {
             self.names_by_agent.entry(holder).or_default().insert(name.clone());
         }
@@ -399,7 +455,7 @@ impl Registry {
 
     /// Returns the claim of this node on a name, or its applied grant.
     fn own_claim(&self, name: &Name) -> Option<&Arc<NameClaimRecord>> {
-        self.unleased_claim(name).or_else(|| Some(&self.grants.grant_of(name)?.claim))
+        self.unleased_claim(name).or_else(|| self.grants.grant_of(name).map(|grant| &grant.claim))
     }
 
     /// Returns a revision above all seen ones, so that compare-and-set never matches an earlier
@@ -410,24 +466,27 @@ impl Registry {
     }
 }
 
+/// Returns the runtime and the capabilities by which a search finds an agent.
 pub(super) fn offer(spec: &AgentSpec) -> Arc<NodeOffer> {
     let kind = spec.runtime.kind();
     let capabilities = spec.capabilities.clone();
     Arc::new(NodeOffer { kind, capabilities })
 }
 
+/// Publishes that this node or its `agent` is in `group`. Without a `claim`, the member leaves.
 pub(super) fn publish_membership(
     group: &Name,
     agent: Option<&Name>,
     claim: Option<NameClaimRecord>,
     out: &mut Outbox,
 ) {
-    let place = GroupMembership { group: group.clone(), agent: agent.cloned() };
-    let key = NodeRecordKey::Joined(Arc::new(place));
+    let membership = GroupMembership { group: group.clone(), agent: agent.cloned() };
+    let key = NodeRecordKey::Joined(Arc::new(membership));
     let value = claim.map(|claim| NodeRecord::Claim(Arc::new(claim)));
     out.publish_record(key, value);
 }
 
+/// Returns a new hybrid-clock timestamp: the wall time, and the counter that breaks ties.
 pub(super) fn claim_time(now: Now, out: &mut Outbox) -> (Wall, u32) {
     let stamp = out.stamp(now);
     (stamp.wall, stamp.counter)

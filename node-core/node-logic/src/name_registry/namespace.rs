@@ -1,4 +1,8 @@
 //! Namespaces: statistics, choice of backend, and cleanup.
+//!
+//! A namespace is the part of a name before the slash. A node can change only its own claims, so
+//! the commands here just write a shared value. Every node then reacts to that value in
+//! `follow_backend` or `follow_cleanup`.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -17,6 +21,7 @@ use crate::{
     name_registry::{
         NamespaceView, NodeNames, Registry,
         backend::{ClaimStorage as _, ReplicatedClaims},
+        group::GroupMember,
         machine::{claim_time, publish_membership},
     },
     outbox::{CommandError, Outbox},
@@ -27,17 +32,18 @@ impl Registry {
     /// Returns every namespace with a name or an explicit backend, sorted by id.
     #[must_use]
     pub fn namespaces(&self, gossip: &GossipState) -> Vec<NamespaceView> {
-        let explicit_backends =
-            gossip.shared().iter().filter_map(|(key, value)| match (key, value) {
-                (SharedKey::Namespace(id), SharedValue::Namespace(backend)) => Some((id, *backend)),
-                _ => None,
-            });
-        let mut views: BTreeMap<&String, NamespaceView> =
-            explicit_backends.map(|(id, backend)| (id, view(id, backend, Vec::new()))).collect();
+        let mut views: BTreeMap<&String, NamespaceView> = BTreeMap::new();
+        for (key, value) in gossip.shared().iter() {
+            if let (SharedKey::Namespace(id), SharedValue::Namespace(backend)) = (key, value) {
+                views.insert(id, view(id, *backend, Vec::new()));
+            }
+        }
+
         for (id, nodes) in self.index.namespaces() {
             let backend = views.get(id).map_or(NameBackend::default(), |view| view.backend);
             views.insert(id, view(id, backend, nodes));
         }
+
         views.into_values().collect()
     }
 
@@ -53,6 +59,7 @@ impl Registry {
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
         check_namespace(&namespace)?;
+
         let kind = EventKind::NamespaceSet { namespace: namespace.clone(), backend };
         out.event_by(actor, kind);
         let value = SharedValue::Namespace(backend);
@@ -74,24 +81,33 @@ impl Registry {
         out: &mut Outbox,
     ) -> Result<Vec<Name>, CommandError> {
         check_namespace(namespace)?;
+
         let kind = EventKind::NamespaceCleaned { namespace: namespace.to_owned() };
         out.event_by(actor, kind);
         let value = SharedValue::Cleanup(claim_time(now, out));
         out.write_shared(SharedKey::Cleanup(namespace.to_owned()), value);
-        let agents = gossip.shared().iter().filter_map(|(key, _)| {
-            let SharedKey::Spec(name) = key else { return None };
+
+        let mut agents = Vec::new();
+        for (key, _) in gossip.shared().iter() {
+            let SharedKey::Spec(name) = key else { continue };
             let has_intent = gossip.shared().get(&SharedKey::Intent(name.clone())).is_some();
-            (has_intent && name.namespace() == namespace).then(|| name.clone())
-        });
-        Ok(agents.collect())
+            if has_intent && name.namespace() == namespace {
+                agents.push(name.clone());
+            }
+        }
+        Ok(agents)
     }
 
     /// Applies the backends of all namespaces after the shared values were loaded or replaced.
     pub fn apply_all_backends(&mut self, gossip: &GossipState, out: &mut Outbox) {
-        let explicit_ids = gossip.shared().iter().filter_map(|(key, _)| {
-            if let SharedKey::Namespace(id) = key { Some(id.clone()) } else { None }
-        });
-        let ids: Vec<String> = self.backends.keys().cloned().chain(explicit_ids).collect();
+        // A known namespace whose shared value is gone has to return to the default backend.
+        let mut ids: Vec<String> = self.backends.keys().cloned().collect();
+        for (key, _) in gossip.shared().iter() {
+            if let SharedKey::Namespace(id) = key {
+                ids.push(id.clone());
+            }
+        }
+
         for id in ids {
             self.follow_backend(&id, gossip, out);
         }
@@ -109,36 +125,47 @@ impl Registry {
         let key = SharedKey::Namespace(namespace.to_owned());
         let new_backend = match gossip.shared().get(&key) {
             Some(SharedValue::Namespace(backend)) => *backend,
-            Some(_) | None => NameBackend::default(),
+            _ => NameBackend::default(),
         };
         let old_backend = self.backend(namespace);
         if new_backend == old_backend {
             return;
         }
+
         if new_backend == NameBackend::default() {
             self.backends.remove(namespace);
         } else {
             self.backends.insert(namespace.to_owned(), new_backend);
         }
-        let is_in_namespace = |name: &&Name| name.namespace() == namespace;
+
+        // Unleased claims stay as they are; only their replication changes. The names of agents,
+        // which have an epoch, are always replicated.
         let claimed_names: Vec<Name> =
-            self.claims.keys().filter(is_in_namespace).cloned().collect();
+            self.claims.keys().filter(|name| name.namespace() == namespace).cloned().collect();
         for name in &claimed_names {
-            if let Some(claim) = self.unleased_claim(name).filter(|claim| claim.epoch == Epoch(0)) {
-                // The claims of this node are unchanged; only their replication differs.
+            if let Some(claim) = self.unleased_claim(name)
+                && claim.epoch == Epoch(0)
+            {
                 let replicated_claim =
-                    (new_backend != NameBackend::Local).then(|| Arc::clone(claim));
+                    if new_backend == NameBackend::Local { None } else { Some(Arc::clone(claim)) };
                 ReplicatedClaims.write(name, replicated_claim, out);
             }
             self.track_ungranted(name);
         }
-        let granted_names = self.grants.iter().map(|(name, _)| name);
-        for name in granted_names.filter(is_in_namespace).cloned().collect::<Vec<_>>() {
+
+        let granted_names: Vec<Name> = self
+            .grants
+            .iter()
+            .filter(|(name, _)| name.namespace() == namespace)
+            .map(|(name, _)| name.clone())
+            .collect();
+        for name in granted_names {
             if old_backend == NameBackend::Consensus {
                 self.detach_grant(&name, out);
             }
             self.resolve_owner(&name, gossip, out);
         }
+
         for name in claimed_names {
             self.resolve_owner(&name, gossip, out);
         }
@@ -146,20 +173,20 @@ impl Registry {
 
     /// Keeps a name of this node without its grant, and queues the release of the grant.
     fn detach_grant(&mut self, name: &Name, out: &mut Outbox) {
-        let own_grant = self.grants.get(name).filter(|grant| grant.node == self.me);
-        if let Some(claim) = own_grant.map(|grant| NameClaimRecord::clone(&grant.claim)) {
-            if self.unleased_claim(name).is_none() {
-                self.write(name, claim, out);
-            }
-            self.grants.release(name);
+        let Some(grant) = self.grants.get(name) else { return };
+        if grant.node != self.me {
+            return;
         }
+
+        if self.unleased_claim(name).is_none() {
+            self.write(name, NameClaimRecord::clone(&grant.claim), out);
+        }
+        self.grants.release(name);
     }
 
     /// Records whether consensus has yet to grant a claim of this node.
     pub(super) fn track_ungranted(&mut self, name: &Name) {
-        let uses_consensus = self.backend(name.namespace()) == NameBackend::Consensus;
-        if uses_consensus && self.unleased_claim(name).is_some_and(|claim| claim.epoch == Epoch(0))
-        {
+        if self.uses_consensus(name) && self.has_unleased_registration(name) {
             self.ungranted.insert(name.clone());
         } else {
             self.ungranted.remove(name);
@@ -175,21 +202,28 @@ impl Registry {
     ) {
         let key = SharedKey::Cleanup(namespace.to_owned());
         let Some(SharedValue::Cleanup(cleanup_time)) = gossip.shared().get(&key) else { return };
+
+        // The names of agents, which have an epoch, are released when supervision removes them.
+        let mut removed_names = BTreeSet::new();
         let granted_names = self.grants.iter().map(|(name, _)| name);
-        let names = self.claims.keys().chain(granted_names);
-        let is_removed = |name: &&Name| {
-            name.namespace() == namespace
-                && self
-                    .claim(name, self.me)
-                    .is_some_and(|claim| claim.epoch == Epoch(0) && claim.since < *cleanup_time)
-        };
-        for name in names.filter(is_removed).cloned().collect::<BTreeSet<_>>() {
+        for name in self.claims.keys().chain(granted_names) {
+            if name.namespace() == namespace
+                && let Some(claim) = self.claim(name, self.me)
+                && claim.epoch == Epoch(0)
+                && claim.since < *cleanup_time
+            {
+                removed_names.insert(name.clone());
+            }
+        }
+        for name in removed_names {
             self.release_everywhere(&name, gossip, out);
         }
+
         for (group, agent) in self.groups.of(self.me) {
-            let predates_cleanup = |claim: &NameClaimRecord| claim.since < *cleanup_time;
-            let claim = self.groups.claim(group, &(self.me, agent.clone()));
-            if group.namespace() == namespace && claim.is_some_and(|claim| predates_cleanup(claim))
+            let member = GroupMember { node: self.me, agent: agent.clone() };
+            if group.namespace() == namespace
+                && let Some(claim) = self.groups.claim(group, &member)
+                && claim.since < *cleanup_time
             {
                 publish_membership(group, agent.as_ref(), None, out);
             }
@@ -209,7 +243,8 @@ fn view(id: &str, backend: NameBackend, nodes: Vec<NodeNames>) -> NamespaceView 
 
 /// Rejects a string that is not a valid namespace.
 fn check_namespace(namespace: &str) -> Result<(), CommandError> {
-    let valid = !namespace.contains('/') && Name::new(namespace).is_ok();
-    let invalid = || CommandError::Invalid { field: "namespace", value: namespace.to_owned() };
-    valid.then_some(()).ok_or_else(invalid)
+    if namespace.contains('/') || Name::new(namespace).is_err() {
+        return Err(CommandError::Invalid { field: "namespace", value: namespace.to_owned() });
+    }
+    Ok(())
 }

@@ -1,4 +1,8 @@
 //! Owner of a name, and notifications about changes.
+//!
+//! The registry calls `resolve_owner` after anything that may affect a name: a claim, a grant by
+//! consensus, the status of an agent, or the liveness of a node. A claim with a non-zero epoch is
+//! that of a running agent on its own name; a claim with epoch 0 was registered by a client.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -6,7 +10,7 @@ use covey_types::{
     agent::{AgentPhase, AgentSpec},
     event::EventKind,
     ids::{Epoch, Name},
-    name_claim::{NameBackend, NameClaimRecord, Precedence},
+    name_claim::{NameClaimRecord, Precedence},
 };
 
 use crate::{
@@ -15,7 +19,7 @@ use crate::{
         NameState, Registry,
         backend::{ClaimStorage as _, ReplicatedClaims},
         changes::ChangedItem,
-        entry::{Claimant, Claims, wins},
+        entry::{Claimant, wins},
         index::IndexEntry,
         machine::offer,
     },
@@ -23,39 +27,47 @@ use crate::{
     supervision,
 };
 
+/// Winning claim on a name.
+struct WinningClaim {
+    owner: Claimant,
+    /// Fencing token, if consensus granted the name.
+    token: Option<u64>,
+}
+
+impl WinningClaim {
+    fn without_token(owner: Claimant) -> Self {
+        Self { owner, token: None }
+    }
+
+    fn into_row(self) -> IndexEntry {
+        let Claimant { node, claim } = self.owner;
+        let is_agent = claim.epoch != Epoch(0);
+        let state = if is_agent { NameState::Running } else { NameState::Registered };
+        IndexEntry { node, state, claim, token: self.token }
+    }
+}
+
 impl Registry {
     /// Determines the owner of `name`, updates the index, and publishes the change.
     pub(super) fn resolve_owner(&mut self, name: &Name, gossip: &GossipState, out: &mut Outbox) {
         let winner = self.winner(name);
-        let is_granted = winner.as_ref().is_some_and(|(_, token)| token.is_some());
-        let owner = winner.as_ref().map(|(owner, _)| owner);
+
         let claim_count = self.claims.get(name).map_or(0, |claims| claims.as_slice().len());
         if claim_count > 1 || self.conflicts.contains_key(name) {
-            self.publish_conflicts(name, owner);
+            self.publish_conflicts(name, winner.as_ref().map(|winner| &winner.owner));
         }
-        match owner {
-            Some(owner) if owner.0 != self.me => {
-                let own_claim = self.claim(name, self.me).cloned();
-                // A claim that still awaits its grant is not withdrawn, because the Raft group
-                // decides which of the competing claims wins.
-                let awaits_grant =
-                    !is_granted && owner.1.epoch == Epoch(0) && self.ungranted.contains(name);
-                if let Some(own_claim) = own_claim.filter(|_| !awaits_grant) {
-                    self.withdraw_lost_claim(name, &own_claim, owner, out);
-                }
-            }
-            Some(_) => self.drop_replicated_claim(name, out),
-            None => {}
+        if let Some(winner) = &winner {
+            self.settle_own_claim(name, winner, out);
         }
-        let row = winner.map(|((node, claim), token)| {
-            let is_agent = claim.epoch != Epoch(0);
-            let state = if is_agent { NameState::Running } else { NameState::Registered };
-            IndexEntry { node, state, claim, token }
-        });
-        let row = row.or_else(|| self.idle_row(name, gossip));
+
+        let row = match winner {
+            Some(winner) => Some(winner.into_row()),
+            None => self.idle_row(name, gossip),
+        };
         if row.as_ref() == self.index.row(name) {
             return;
         }
+
         let after = row.clone();
         let before = self.index.put(name, row);
         self.publish_change(name, before, after, out);
@@ -64,30 +76,58 @@ impl Registry {
     /// Returns the owner of `name`, with its fencing token if consensus granted the name. The agent
     /// of that name takes precedence. Next is the holder of the grant, in a namespace with the
     /// backend `consensus`. Otherwise the highest-ranking claim wins.
-    fn winner(&self, name: &Name) -> Option<(Claimant, Option<u64>)> {
-        let is_present = |node| self.present.contains(&node);
-        let unleased = self.claims.get(name).and_then(|claims| claims.owner(is_present)).cloned();
-        let Some(grant) = self.grants.get(name) else { return Some((unleased?, None)) };
-        let grantee = (grant.node, Arc::clone(&grant.claim));
-        let uses_consensus = self.backend(name.namespace()) == NameBackend::Consensus;
-        match unleased {
-            Some(agent) if agent.1.epoch != Epoch(0) => Some((agent, None)),
-            _ if uses_consensus => Some((grantee, Some(grant.token))),
-            Some(unleased) if !is_present(grant.node) || wins(&unleased, &grantee) => {
-                Some((unleased, None))
-            }
-            Some(_) | None => is_present(grant.node).then_some((grantee, None)),
+    fn winner(&self, name: &Name) -> Option<WinningClaim> {
+        let best_claim = self
+            .claims
+            .get(name)
+            .and_then(|claims| claims.owner(|node| self.present.contains(&node)))
+            .cloned();
+        let Some(grant) = self.grants.get(name) else {
+            return best_claim.map(WinningClaim::without_token);
+        };
+
+        let is_agent = best_claim.as_ref().is_some_and(|best| best.claim.epoch != Epoch(0));
+        if is_agent {
+            return best_claim.map(WinningClaim::without_token);
+        }
+
+        let grantee = Claimant { node: grant.node, claim: Arc::clone(&grant.claim) };
+        if self.uses_consensus(name) {
+            return Some(WinningClaim { owner: grantee, token: Some(grant.token) });
+        }
+
+        // Under any other backend, a remaining grant competes like an ordinary claim.
+        let is_outranked = best_claim.as_ref().is_some_and(|best| wins(best, &grantee));
+        if is_outranked || !self.present.contains(&grant.node) {
+            return best_claim.map(WinningClaim::without_token);
+        }
+        Some(WinningClaim::without_token(grantee))
+    }
+
+    /// Removes the claim of this node on `name` if it has lost, or if a grant has replaced it.
+    fn settle_own_claim(&mut self, name: &Name, winner: &WinningClaim, out: &mut Outbox) {
+        let WinningClaim { owner, token } = winner;
+        if owner.node == self.me {
+            self.drop_replicated_claim(name, out);
+            return;
+        }
+
+        // A claim that still awaits its grant is not withdrawn, because the Raft group decides
+        // which of the competing claims wins.
+        let is_undecided = token.is_none() && owner.claim.epoch == Epoch(0);
+        if is_undecided && self.ungranted.contains(name) {
+            return;
+        }
+
+        if let Some(own_claim) = self.claim(name, self.me).cloned() {
+            self.withdraw_lost_claim(name, &own_claim, owner, out);
         }
     }
 
     /// Removes the replicated claim of this node once consensus has granted the name.
     fn drop_replicated_claim(&self, name: &Name, out: &mut Outbox) {
-        let uses_consensus = self.backend(name.namespace()) == NameBackend::Consensus;
         let is_granted = self.grants.get(name).is_some_and(|grant| grant.node == self.me);
-        if uses_consensus
-            && is_granted
-            && self.unleased_claim(name).is_some_and(|claim| claim.epoch == Epoch(0))
-        {
+        if is_granted && self.uses_consensus(name) && self.has_unleased_registration(name) {
             ReplicatedClaims.write(name, None, out);
         }
     }
@@ -100,9 +140,10 @@ impl Registry {
         after: Option<IndexEntry>,
         out: &mut Outbox,
     ) {
-        let keep_live = |row: Option<IndexEntry>| row.filter(|row| row.state.is_live());
-        let before = keep_live(before);
-        let after = keep_live(after);
+        // The entry of an agent that does not run exists only for searches.
+        let before = before.filter(|row| row.state.is_live());
+        let after = after.filter(|row| row.state.is_live());
+
         let owner = after.as_ref().and_then(IndexEntry::owner);
         if owner != before.as_ref().and_then(IndexEntry::owner) {
             out.internal_event(InternalEvent::OwnerChanged(name.clone(), owner));
@@ -110,20 +151,18 @@ impl Registry {
         if let Some(owner) = owner {
             self.waiting_commands.on_owner(name, owner);
         }
-        let is_same_claim = |before: &IndexEntry, after: &IndexEntry| {
-            (before.node, before.claim.epoch, before.claim.since)
-                == (after.node, after.claim.epoch, after.claim.since)
-        };
+
         match (before, after) {
             (Some(before), Some(after)) if is_same_claim(&before, &after) => {
-                self.changes.push(name, ChangedItem::Updated((after.node, after.claim)));
+                let IndexEntry { node, claim, .. } = after;
+                self.changes.push(name, ChangedItem::Updated(Claimant { node, claim }));
             }
             (before, after) => {
                 if let Some(IndexEntry { node, claim, .. }) = before {
-                    self.changes.push(name, ChangedItem::Removed((node, claim)));
+                    self.changes.push(name, ChangedItem::Removed(Claimant { node, claim }));
                 }
                 if let Some(IndexEntry { node, claim, .. }) = after {
-                    self.changes.push(name, ChangedItem::Registered((node, claim)));
+                    self.changes.push(name, ChangedItem::Registered(Claimant { node, claim }));
                 }
             }
         }
@@ -131,18 +170,27 @@ impl Registry {
 
     /// Notifies watchers of new conflicting claims.
     fn publish_conflicts(&mut self, name: &Name, owner: Option<&Claimant>) {
-        let claims = self.claims.get(name).map_or(&[][..], Claims::as_slice);
         let reported_rivals = self.conflicts.remove(name).unwrap_or_default();
+        let Some(winner) = owner else { return };
+        let Some(claims) = self.claims.get(name) else { return };
+
         let mut rivals = BTreeSet::new();
-        for competitor in claims.iter().filter(|(node, _)| self.present.contains(node)) {
-            let Some(winner) = owner.filter(|winner| winner.0 != competitor.0) else { continue };
-            rivals.insert(competitor.0);
-            if !reported_rivals.contains(&competitor.0) && !reported_rivals.contains(&winner.0) {
+        for competitor in claims.as_slice() {
+            if competitor.node == winner.node || !self.present.contains(&competitor.node) {
+                continue;
+            }
+            rivals.insert(competitor.node);
+
+            // A conflict is not new if the former loser has become the winner.
+            let is_reported = reported_rivals.contains(&competitor.node)
+                || reported_rivals.contains(&winner.node);
+            if !is_reported {
                 let winner = winner.clone();
                 let loser = competitor.clone();
                 self.changes.push(name, ChangedItem::Conflict { winner, loser });
             }
         }
+
         if !rivals.is_empty() {
             self.conflicts.insert(name.clone(), rivals);
         }
@@ -154,25 +202,29 @@ impl Registry {
         &mut self,
         name: &Name,
         own_claim: &NameClaimRecord,
-        (node, claim): &Claimant,
+        owner: &Claimant,
         out: &mut Outbox,
     ) {
-        let winner = *node;
+        let winner = owner.node;
+
+        // Losing the name is the purpose of a hand-off, so it is not recorded as a conflict.
         let is_handed_off = own_claim.epoch != Epoch(0) && self.handed_off.contains(name);
         if !is_handed_off {
             out.event(EventKind::ClaimLost {
                 name: name.clone(),
                 winner,
-                reason: Precedence::between(claim, own_claim),
+                reason: Precedence::between(&owner.claim, own_claim),
                 lost: own_claim.metadata.clone(),
-                won: claim.metadata.clone(),
+                won: owner.claim.metadata.clone(),
             });
         }
+
         out.internal_event(InternalEvent::ClaimLost {
             name: name.clone(),
             epoch: own_claim.epoch,
             winner,
         });
+
         // Nodes that have not received the claim of the new instance still need this one.
         if !is_handed_off {
             self.withdraw(name, out);
@@ -182,19 +234,13 @@ impl Registry {
     /// Returns an index entry for an agent that a node holds but that does not run.
     fn idle_row(&self, name: &Name, gossip: &GossipState) -> Option<IndexEntry> {
         let statuses = self.statuses.get(name)?;
-        let is_active = |phase| {
-            matches!(
-                phase,
-                AgentPhase::Starting
-                    | AgentPhase::Running
-                    | AgentPhase::Migrating
-                    | AgentPhase::Stopping
-            )
-        };
+
+        // If several live nodes report the agent, prefer an active instance, then the latest one.
         let (node, status) = statuses
             .iter()
             .filter(|(node, _)| self.present.contains(node))
             .max_by_key(|(node, status)| (is_active(status.phase), status.epoch, **node))?;
+
         let spec = spec_of(gossip, name);
         let claim = NameClaimRecord {
             epoch: status.epoch,
@@ -203,20 +249,40 @@ impl Registry {
             offer: spec.map(|spec| offer(spec)),
             ..NameClaimRecord::without_metadata((status.since, 0))
         };
-        let state = status.phase.into();
-        let claim = Arc::new(claim);
-        Some(IndexEntry { node: *node, state, claim, token: None })
+        Some(IndexEntry {
+            node: *node,
+            state: status.phase.into(),
+            claim: Arc::new(claim),
+            token: None,
+        })
     }
 }
 
-/// Returns the specification of an agent; the replicas `NAME.1`, `NAME.2` … share the one of
-/// `NAME`.
+/// Whether two entries stem from the same registration, although its metadata may have changed.
+fn is_same_claim(before: &IndexEntry, after: &IndexEntry) -> bool {
+    before.node == after.node
+        && before.claim.epoch == after.claim.epoch
+        && before.claim.since == after.claim.since
+}
+
+fn is_active(phase: AgentPhase) -> bool {
+    matches!(
+        phase,
+        AgentPhase::Starting | AgentPhase::Running | AgentPhase::Migrating | AgentPhase::Stopping
+    )
+}
+
+/// Returns the specification of an agent. The replicas `NAME.1`, `NAME.2` … use the specification
+/// of `NAME`.
 fn spec_of<'a>(gossip: &'a GossipState, name: &Name) -> Option<&'a Arc<AgentSpec>> {
-    supervision::spec_of(gossip, name).or_else(|| {
-        let (base, number) = name.as_str().rsplit_once('.')?;
-        number
-            .parse::<u32>()
-            .ok()
-            .and_then(|_| supervision::spec_of(gossip, &Name::new(base).ok()?))
-    })
+    if let Some(spec) = supervision::spec_of(gossip, name) {
+        return Some(spec);
+    }
+
+    let (base, suffix) = name.as_str().rsplit_once('.')?;
+    let is_replica = suffix.parse::<u32>().is_ok();
+    if !is_replica {
+        return None;
+    }
+    supervision::spec_of(gossip, &Name::new(base).ok()?)
 }

@@ -82,8 +82,11 @@ pub enum NameTerm {
 
 /// Names that a search scans.
 enum ScanSource<'a> {
+    /// No name has one of the required facets, so nothing can match.
     Empty,
+    /// The names that have the rarest of the required facets.
     Set(&'a BTreeSet<Name>),
+    /// The query requires no facet.
     All,
 }
 
@@ -117,36 +120,39 @@ impl NameQuery {
         if !(1..=Self::MAX_LIMIT).contains(&limit) {
             return Err(QueryError::Limit { limit, max: Self::MAX_LIMIT });
         }
+
         let count = self.terms.len();
         if count > Self::MAX_TERMS {
             return Err(QueryError::TooManyTerms { count, max: Self::MAX_TERMS });
         }
+
         self.terms.iter().try_for_each(NameTerm::check)
     }
 
     fn filters_by_state(&self) -> bool {
-        self.terms.iter().any(|term| {
-            let term = if let NameTerm::Not { not } = term { &**not } else { term };
-            matches!(term, NameTerm::State { .. })
+        self.terms.iter().any(|term| match term {
+            NameTerm::State { .. } => true,
+            NameTerm::Not { not } => matches!(**not, NameTerm::State { .. }),
+            _ => false,
         })
     }
 
+    /// Returns the longest prefix that the query requires of a name; empty if there is none.
     fn prefix(&self) -> &str {
-        let prefixes = self.terms.iter().filter_map(|term| {
-            if let NameTerm::Prefix { prefix } = term { Some(prefix.as_str()) } else { None }
-        });
-        prefixes.max_by_key(|prefix| prefix.len()).unwrap_or("")
+        let mut longest = "";
+        for term in &self.terms {
+            if let NameTerm::Prefix { prefix } = term
+                && prefix.len() >= longest.len()
+            {
+                longest = prefix.as_str();
+            }
+        }
+        longest
     }
 }
 
 impl NameTerm {
     fn check(&self) -> Result<(), QueryError> {
-        let check_text = |what, value: &String| {
-            if value.is_empty() || value.len() > NameQuery::MAX_TEXT {
-                return Err(QueryError::Text { what, value: value.clone() });
-            }
-            Ok(())
-        };
         match self {
             Self::Namespace { namespace } => check_text("namespace", namespace),
             Self::Prefix { prefix } => check_text("prefix", prefix),
@@ -158,16 +164,19 @@ impl NameTerm {
             }
             Self::Equals { field, .. } | Self::Exists { field } => check_text("field", field),
             Self::BeginsWith { field, prefix } => {
-                check_text("field", field).and_then(|()| check_text("prefix", prefix))
+                check_text("field", field)?;
+                check_text("prefix", prefix)
             }
             Self::Between { field, min, max } => {
                 check_text("field", field)?;
-                let is_unbounded = min.is_none() && max.is_none();
-                let is_inverted = min.zip(*max).is_some_and(|(min, max)| min > max);
-                if is_unbounded || is_inverted {
-                    return Err(QueryError::Bounds { field: field.clone() });
+
+                match (min, max) {
+                    (None, None) => Err(QueryError::Bounds { field: field.clone() }),
+                    (Some(min), Some(max)) if min > max => {
+                        Err(QueryError::Bounds { field: field.clone() })
+                    }
+                    _ => Ok(()),
                 }
-                Ok(())
             }
             Self::Not { not } if matches!(**not, Self::Not { .. }) => Err(QueryError::Nested),
             Self::Not { not } => not.check(),
@@ -199,9 +208,7 @@ impl NameTerm {
     /// Returns `true` if the term matches `name`.
     pub(super) fn is_match(&self, name: &Name, row: &IndexEntry) -> bool {
         let offer = row.claim.offer.as_deref();
-        let values = |field: &String| {
-            row.claim.metadata.get(field).into_iter().flat_map(|values| values.0.iter())
-        };
+
         match self {
             Self::Namespace { namespace } => name.namespace() == namespace,
             Self::Prefix { prefix } => name.as_str().starts_with(prefix.as_str()),
@@ -212,12 +219,13 @@ impl NameTerm {
             Self::Capabilities { all } => all.iter().all(|capability| {
                 offer.is_some_and(|offer| offer.capabilities.contains(capability))
             }),
-            Self::Equals { field, value } => values(field).any(|item| item == value),
+            Self::Equals { field, value } => values_of(row, field).contains(value),
             Self::BeginsWith { field, prefix } => {
-                values(field).any(|item| item.starts_with(prefix.as_str()))
+                values_of(row, field).iter().any(|item| item.starts_with(prefix.as_str()))
             }
             Self::Exists { field } => row.claim.metadata.contains_key(field),
-            Self::Between { field, min, max } => values(field)
+            Self::Between { field, min, max } => values_of(row, field)
+                .iter()
                 .filter_map(|item| item.parse::<i64>().ok())
                 .any(|item| min.is_none_or(|min| min <= item) && max.is_none_or(|max| item <= max)),
             Self::Not { not } => !not.is_match(name, row),
@@ -237,19 +245,23 @@ impl NameIndex {
         let source = self.scan_source(query);
         let mut page =
             NamePage { indexed: !matches!(source, ScanSource::All), ..NamePage::default() };
+
         let mut last_name = None;
         for (name, row) in self.candidates(&source, query) {
             let is_full = u32::try_from(page.names.len()).is_ok_and(|count| count >= limit);
             if is_full || page.scanned >= NameQuery::MAX_SCANNED {
+                // The next page continues after the last scanned name, whether it matched or not.
                 page.next = last_name;
                 break;
             }
+
             page.scanned += 1;
             if is_match(query, name, row) {
                 page.names.push(row.view(name));
             }
             last_name = Some(name.clone());
         }
+
         Ok(page)
     }
 
@@ -260,32 +272,41 @@ impl NameIndex {
     /// See [`QueryError`].
     pub fn count(&self, query: &NameQuery) -> Result<NameCount, QueryError> {
         query.check()?;
-        let mut candidates = self.candidates(&self.scan_source(query), query);
+
         let max_scanned = usize::try_from(NameQuery::MAX_COUNTED).unwrap_or(usize::MAX);
-        let matching_rows =
-            candidates.by_ref().take(max_scanned).filter(|(name, row)| is_match(query, name, row));
-        let count = u32::try_from(matching_rows.count()).unwrap_or(u32::MAX);
-        Ok(NameCount { count, exact: candidates.next().is_none() })
+        let mut count = 0;
+        for (scanned, (name, row)) in self.candidates(&self.scan_source(query), query).enumerate() {
+            if scanned == max_scanned {
+                return Ok(NameCount { count, exact: false });
+            }
+            if is_match(query, name, row) {
+                count += 1;
+            }
+        }
+
+        Ok(NameCount { count, exact: true })
     }
 
     /// Returns every matching name, for a bulk change.
     pub(super) fn matching(&self, query: &NameQuery) -> Vec<Name> {
-        let matching_rows = self
-            .candidates(&self.scan_source(query), query)
-            .filter(|(name, row)| is_match(query, name, row));
-        matching_rows.map(|(name, _)| name.clone()).collect()
+        self.candidates(&self.scan_source(query), query)
+            .filter(|(name, row)| is_match(query, name, row))
+            .map(|(name, _)| name.clone())
+            .collect()
     }
 
     /// Returns the smallest facet set that contains every name matching `query`.
     fn scan_source(&self, query: &NameQuery) -> ScanSource<'_> {
-        let mut source = ScanSource::All;
+        let mut sets = Vec::new();
         for facet in query.terms.iter().flat_map(NameTerm::facets) {
             let Some(set) = self.set(&facet) else { return ScanSource::Empty };
-            if !matches!(source, ScanSource::Set(smallest) if smallest.len() <= set.len()) {
-                source = ScanSource::Set(set);
-            }
+            sets.push(set);
         }
-        source
+
+        match sets.into_iter().min_by_key(|set| set.len()) {
+            Some(smallest) => ScanSource::Set(smallest),
+            None => ScanSource::All,
+        }
     }
 
     /// Returns the names to scan, sorted.
@@ -294,13 +315,17 @@ impl NameIndex {
         source: &ScanSource<'a>,
         query: &'a NameQuery,
     ) -> Box<dyn Iterator<Item = (&'a Name, &'a IndexEntry)> + 'a> {
+        // Names are sorted, so those with the prefix form a single range. The scan starts at the
+        // beginning of that range or after the cursor, whichever comes later.
         let prefix = query.prefix();
         let start = match &query.after {
             Some(after) if after.as_str() >= prefix => Excluded(after.as_str()),
-            Some(_) | None => Included(prefix),
+            _ => Included(prefix),
         };
+
         let bounds = (start, Unbounded);
         let has_prefix = move |name: &&Name| name.as_str().starts_with(prefix);
+
         match source {
             ScanSource::Empty => Box::new(std::iter::empty()),
             ScanSource::Set(set) => Box::new(
@@ -315,7 +340,23 @@ impl NameIndex {
     }
 }
 
+/// Rejects a text that is empty or too long; `what` names the text in the error.
+fn check_text(what: &'static str, value: &str) -> Result<(), QueryError> {
+    if value.is_empty() || value.len() > NameQuery::MAX_TEXT {
+        return Err(QueryError::Text { what, value: value.to_owned() });
+    }
+    Ok(())
+}
+
+/// Returns the values of a metadata field; empty if the name lacks the field.
+fn values_of<'a>(row: &'a IndexEntry, field: &str) -> &'a [String] {
+    match row.claim.metadata.get(field) {
+        Some(values) => values.0.as_slice(),
+        None => &[],
+    }
+}
+
 fn is_match(query: &NameQuery, name: &Name, row: &IndexEntry) -> bool {
-    (row.state.is_live() || query.filters_by_state())
-        && query.terms.iter().all(|term| term.is_match(name, row))
+    let is_visible = row.state.is_live() || query.filters_by_state();
+    is_visible && query.terms.iter().all(|term| term.is_match(name, row))
 }

@@ -1,4 +1,7 @@
 //! Commands that wait for a name to be registered.
+//!
+//! A client may wait for a name instead of polling. Each wait is indexed twice, by name and by
+//! deadline, because either a new owner or the timeout ends it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -18,9 +21,19 @@ pub(super) type WaitReply = (Ticket, Result<CommandOutcome, CommandError>);
 /// All waiting commands.
 #[derive(Debug, Default)]
 pub(super) struct WaitingCommands {
+    /// Ticket and deadline of the commands that wait for each name.
     names: BTreeMap<Name, BTreeMap<Ticket, Instant>>,
-    deadlines: BTreeSet<(Instant, Ticket, Name)>,
+    /// The same commands, the earliest deadline first.
+    deadlines: BTreeSet<NameWait>,
+    /// Replies that the node has yet to collect.
     answers: Vec<WaitReply>,
+}
+
+#[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct NameWait {
+    deadline: Instant,
+    ticket: Ticket,
+    name: Name,
 }
 
 impl WaitingCommands {
@@ -44,38 +57,40 @@ impl WaitingCommands {
         if self.deadlines.len() >= Self::CAPACITY {
             return Err(NameError::TooManyWait { capacity: Self::CAPACITY }.into());
         }
+
         let deadline = now.at + timeout;
         self.names.entry(name.clone()).or_default().insert(ticket, deadline);
-        self.deadlines.insert((deadline, ticket, name));
+        self.deadlines.insert(NameWait { deadline, ticket, name });
         Ok(())
     }
 
     /// Replies to the commands that wait for `name`.
     pub(super) fn on_owner(&mut self, name: &Name, owner: NameOwner) {
-        for (ticket, deadline) in self.names.remove(name).into_iter().flatten() {
-            self.deadlines.remove(&(deadline, ticket, name.clone()));
+        let Some(waits) = self.names.remove(name) else { return };
+
+        for (ticket, deadline) in waits {
+            self.deadlines.remove(&NameWait { deadline, ticket, name: name.clone() });
             self.answers.push((ticket, Ok(CommandOutcome::Name(NameOutcome::Owner(owner)))));
         }
     }
 
     /// Replies to the commands whose timeout has expired.
     pub(super) fn on_timeout(&mut self, now: Now) {
-        while let Some((deadline, ..)) = self.deadlines.first()
-            && *deadline <= now.at
-        {
-            let Some((_, ticket, name)) = self.deadlines.pop_first() else { return };
+        while self.next_timeout().is_some_and(|deadline| deadline <= now.at) {
+            let Some(NameWait { ticket, name, .. }) = self.deadlines.pop_first() else { return };
             if let Some(waits) = self.names.get_mut(&name) {
                 waits.remove(&ticket);
                 if waits.is_empty() {
                     self.names.remove(&name);
                 }
             }
+
             self.answers.push((ticket, Err(NameError::TimedOut { name }.into())));
         }
     }
 
     pub(super) fn next_timeout(&self) -> Option<Instant> {
-        self.deadlines.first().map(|(deadline, ..)| *deadline)
+        self.deadlines.first().map(|wait| wait.deadline)
     }
 
     pub(super) fn take_answers(&mut self) -> Vec<WaitReply> {

@@ -1,12 +1,17 @@
 //! Commands: authorization and dispatch to the services.
+//!
+//! Every command arrives in `on_command` with its *actor*, the member whose user issued it, and a
+//! ticket for the reply. The node checks the actor's role, and passes the command to the service
+//! that handles it. Commands that change the node's own profile or the role of a member are
+//! executed here.
 
 use std::{collections::BTreeMap, sync::Arc};
 
 use covey_types::{
-    agent::ProgramPolicy,
+    agent::{AgentSpec, DataSetId, ProgramPolicy},
     certificate::{Certificate, Role},
     event::{AppEvent, EventClass, EventKind},
-    ids::{Name, NodeId, Ticket},
+    ids::{Epoch, Name, NodeId, Ticket},
     time::{Now, Wall},
 };
 
@@ -18,7 +23,7 @@ use crate::{
     message::Refusal,
     migration::Migration,
     node::{Command, Node, machine::local_view, names},
-    outbox::{CommandError, CommandOutcome, InternalEvent, StoreRecord},
+    outbox::{CommandError, CommandOutcome, InternalEvent, Outbox, StoreRecord},
     records::{SharedKey, SharedValue},
     secrets,
     supervision::{AgentOrder, LocalView, Supervision},
@@ -99,6 +104,12 @@ impl Command {
             | Self::NoteGuard { .. } => RequiredRole::OwnUser,
         }
     }
+
+    /// Whether a read-only node accepts the command. Such a node must still be able to hand its
+    /// agents over and to stop.
+    fn is_allowed_when_read_only(&self) -> bool {
+        matches!(self, Self::Leave | Self::Detach(_) | Self::HandOver { .. } | Self::EndHandOver)
+    }
 }
 
 impl Node {
@@ -113,25 +124,33 @@ impl Node {
     pub fn valid_name(name: &str) -> Option<&str> {
         let name = name.trim();
         let has_valid_length = (1..=Self::MAX_NAME_LEN).contains(&name.chars().count());
-        (has_valid_length && !name.chars().any(char::is_control)).then_some(name)
+        if !has_valid_length || name.chars().any(char::is_control) {
+            return None;
+        }
+        Some(name)
     }
 
     /// Returns `true` if the labels are valid: at most [`Self::MAX_LABELS`], with keys and values
     /// of at most [`Self::MAX_NAME_LEN`] characters.
     #[must_use]
     pub fn are_valid_labels(labels: &BTreeMap<String, String>) -> bool {
-        let has_valid_length = |text: &String| text.chars().count() <= Self::MAX_NAME_LEN;
-        labels.len() <= Self::MAX_LABELS
-            && labels.iter().all(|(key, value)| has_valid_length(key) && has_valid_length(value))
+        if labels.len() > Self::MAX_LABELS {
+            return false;
+        }
+        labels.keys().chain(labels.values()).all(|text| text.chars().count() <= Self::MAX_NAME_LEN)
     }
 
+    /// Authorises and executes a command of `actor`, and queues the reply.
     pub(super) fn on_command(&mut self, now: Now, ticket: Ticket, actor: NodeId, command: Command) {
         let result = self
             .authorise(actor, &command)
             .and_then(|()| self.execute(now, ticket, actor, command));
-        // An outcome of `None` means that a service replies later.
-        if let Some(result) = result.transpose() {
-            self.replies.push((ticket, result));
+
+        match result {
+            Ok(Some(outcome)) => self.replies.push((ticket, Ok(outcome))),
+            // A service replies later.
+            Ok(None) => {}
+            Err(error) => self.replies.push((ticket, Err(error))),
         }
     }
 
@@ -147,20 +166,13 @@ impl Node {
             }
             RequiredRole::Role(_) | RequiredRole::OwnUser => {}
         }
-        match &self.read_only {
-            Some(reason)
-                if !matches!(
-                    command,
-                    Command::Leave
-                        | Command::Detach(_)
-                        | Command::HandOver { .. }
-                        | Command::EndHandOver
-                ) =>
-            {
-                Err(CommandError::ReadOnly { reason: reason.clone() })
-            }
-            Some(_) | None => Ok(()),
+
+        if let Some(reason) = &self.read_only
+            && !command.is_allowed_when_read_only()
+        {
+            return Err(CommandError::ReadOnly { reason: reason.clone() });
         }
+        Ok(())
     }
 
     fn record_settings_changes(&mut self, actor: NodeId, events: Vec<EventKind>) {
@@ -179,30 +191,10 @@ impl Node {
     ) -> Result<Option<CommandOutcome>, CommandError> {
         match command {
             Command::StartAgent { spec, pin, replace } => {
-                self.start_agent(
-                    actor,
-                    AgentOrder {
-                        spec: *spec,
-                        pin,
-                        replace,
-                        run: true,
-                        first_data: None,
-                        restores_data: false,
-                    },
-                )?;
+                self.start_agent(actor, AgentOrder { replace, ..new_agent_order(*spec, pin) })?;
             }
             Command::CreateAgent { spec, pin } => {
-                self.start_agent(
-                    actor,
-                    AgentOrder {
-                        spec: *spec,
-                        pin,
-                        replace: false,
-                        run: false,
-                        first_data: None,
-                        restores_data: false,
-                    },
-                )?;
+                self.start_agent(actor, AgentOrder { run: false, ..new_agent_order(*spec, pin) })?;
             }
             Command::UpdateAgent { spec } => {
                 let order = AgentOrder::update(*spec, &self.gossip)?;
@@ -226,6 +218,7 @@ impl Node {
             Command::RemoveAgent { name } => {
                 self.run_supervision(actor, name, Supervision::remove_agent)?;
             }
+
             Command::AcceptDataLoss { name } => {
                 self.data.accept_loss(actor, name, local_view!(self), &mut self.out)?;
             }
@@ -233,22 +226,7 @@ impl Node {
                 DataService::discard(actor, name, id, local_view!(self), &mut self.out)?;
             }
             Command::StartAgentWithData { spec, pin, set } => {
-                let names: Vec<Name> = spec.instances().collect();
-                let first_data = Some(set);
-                let order = AgentOrder {
-                    spec: *spec,
-                    pin,
-                    replace: false,
-                    run: true,
-                    first_data,
-                    restores_data: false,
-                };
-                self.start_agent(actor, order)?;
-                for name in names {
-                    DataService::dismiss_failure(name.clone(), local_view!(self), &mut self.out);
-                    let event = EventKind::DataReplaced { name, by: actor, restored: false };
-                    self.out.event_by(actor, event);
-                }
+                self.start_agent_with_data(actor, *spec, pin, set)?;
             }
             Command::ReplaceData { name, replacement } => {
                 let view = local_view!(self);
@@ -266,6 +244,8 @@ impl Node {
             Command::MoveAgent { name, to } => {
                 self.supervision.move_agent(actor, name, to, local_view!(self), &mut self.out)?;
             }
+
+            // A node that is resuming may not know yet which names were taken meanwhile.
             Command::Register { .. } if self.membership.is_resuming(self.me) => {
                 self.deferred_commands.push((ticket, actor, command));
                 return Ok(None);
@@ -276,7 +256,8 @@ impl Node {
             }
             Command::Name(command) => return self.on_name_command(now, ticket, actor, command),
             Command::Crdt(command) => {
-                return Ok(Some(CommandOutcome::Crdt(self.on_crdt(now, actor, command)?)));
+                let outcome = self.on_crdt(now, actor, command)?;
+                return Ok(Some(CommandOutcome::Crdt(outcome)));
             }
             Command::Report { reports, class } => {
                 return self.report(now, ticket, actor, reports, class);
@@ -284,6 +265,7 @@ impl Node {
             Command::Deregister { names } => {
                 return self.registry.deregister(now, ticket, names, &mut self.out);
             }
+
             Command::Revoke { node } => self.revoke(now, actor, node)?,
             Command::SetRole { node, role } => self.set_role(now, actor, node, role)?,
             Command::AcceptSuccessor { node } => self.accept_successor(now, node)?,
@@ -302,6 +284,7 @@ impl Node {
                 self.begin_leave(now, ticket);
                 return Ok(None);
             }
+
             Command::Cordon { node, on } => {
                 Migration::cordon(actor, node, on, local_view!(self), &mut self.out)?;
             }
@@ -309,12 +292,13 @@ impl Node {
                 Migration::drain(actor, node, deadline, local_view!(self), &mut self.out)?;
             }
             Command::Rebalance(request) => {
-                self.run_supervision(actor, request, without_supervision(Migration::rebalance))?;
+                Migration::rebalance(actor, request, local_view!(self), &mut self.out)?;
             }
             Command::Freeze { on } => self.run_supervision(actor, on, Migration::freeze)?,
             Command::Problem { key, command } => {
                 self.on_problem_command(actor, &key, command)?;
             }
+
             Command::Rename { name } => self.rename(now, &name)?,
             Command::SetLabels { labels } => self.set_labels(now, labels)?,
             Command::SetPrograms { programs } => self.set_programs(now, programs),
@@ -329,6 +313,7 @@ impl Node {
             }
             Command::NoteSettings { events } => self.record_settings_changes(actor, events),
             Command::NoteGuard { events } => self.record_guard_events(now, actor, events),
+
             Command::SetSecret { name, value, audience } => {
                 self.set_secret(actor, name, value, audience)?;
             }
@@ -336,13 +321,14 @@ impl Node {
                 secrets::share(actor, name, audience, local_view!(self), &mut self.out)?;
             }
             Command::RemoveSecret { name } => {
-                self.run_supervision(actor, name, without_supervision(secrets::remove))?;
+                secrets::remove(actor, name, local_view!(self), &mut self.out)?;
             }
             Command::SetTlsAuthority { authority } => self.set_tls_authority(now, authority),
             Command::AddTlsKeyHolder { authority, node } => {
                 self.add_tls_key_holder(now, authority, node);
             }
             Command::ModelKey(command) => self.change_model_keys(now, command)?,
+
             Command::UninviteAll => self.revoke_all_invites(now),
             Command::Ask { .. }
             | Command::Withdraw
@@ -352,12 +338,15 @@ impl Node {
             | Command::Invite { .. }
             | Command::Uninvite { .. }
             | Command::UseInvite { .. } => {
-                return self.pair(now, ticket, command).map(|()| None);
+                self.pair(now, ticket, command)?;
+                return Ok(None);
             }
         }
+
         Ok(Some(CommandOutcome::Done))
     }
 
+    /// Stores events that a user or a program reports; returns `None` if the reply follows later.
     fn report(
         &mut self,
         now: Now,
@@ -369,6 +358,7 @@ impl Node {
         if self.events.is_recovering() {
             return Err(CommandError::EventsMissing);
         }
+
         let receipt = self.events.report(now, ticket, actor, reports, class, &mut self.out)?;
         Ok(receipt.map(CommandOutcome::Reported))
     }
@@ -380,14 +370,34 @@ impl Node {
         actor: NodeId,
         order: AgentOrder,
     ) -> Result<(), CommandError> {
-        let registered_owner = |name: Name| {
-            let owner = self.registry.owner(&name)?;
-            (owner.epoch == covey_types::Epoch(0)).then_some((name, owner.node))
-        };
-        if let Some((name, owner)) = order.spec.instances().find_map(registered_owner) {
-            return Err(CommandError::NameTaken { name, owner });
+        for name in order.spec.instances() {
+            if let Some(owner) = self.registry.owner(&name)
+                && owner.epoch == Epoch(0)
+            {
+                return Err(CommandError::NameTaken { name, owner: owner.node });
+            }
         }
+
         self.run_supervision(actor, order, Supervision::start_agent)
+    }
+
+    /// Starts a new agent whose data folders begin with the files of the data set `set`.
+    fn start_agent_with_data(
+        &mut self,
+        actor: NodeId,
+        spec: AgentSpec,
+        pin: Option<NodeId>,
+        set: DataSetId,
+    ) -> Result<(), CommandError> {
+        let names: Vec<Name> = spec.instances().collect();
+        let order = AgentOrder { first_data: Some(set), ..new_agent_order(spec, pin) };
+        self.start_agent(actor, order)?;
+
+        for name in names {
+            DataService::dismiss_failure(name.clone(), local_view!(self), &mut self.out);
+            self.out.event_by(actor, EventKind::DataReplaced { name, by: actor, restored: false });
+        }
+        Ok(())
     }
 
     /// Calls a command handler of supervision with the current view.
@@ -400,7 +410,7 @@ impl Node {
             NodeId,
             T,
             LocalView<'_>,
-            &mut crate::outbox::Outbox,
+            &mut Outbox,
         ) -> Result<(), CommandError>,
     ) -> Result<(), CommandError> {
         let view = local_view!(self);
@@ -415,6 +425,7 @@ impl Node {
         if self.roster.role(node).is_none() && !self.roster.revoked().has_left(node) {
             return Err(CommandError::NoNode { node });
         }
+
         self.out.event_by(actor, EventKind::MemberRevoked { node });
         self.write_revocation(now, node, None);
         self.gossip.share(now, SharedKey::Member(node), SharedValue::Deleted, &mut self.out);
@@ -438,21 +449,27 @@ impl Node {
         if old_role == role {
             return Ok(());
         }
+        // The new certificate extends the chain of this node's certificate by one link.
         if self.profile.certificate.links.len() >= Certificate::MAX_LINKS {
             return Err(Refusal::CannotAdmit.into());
         }
-        let key = SharedKey::Member(node);
-        let last_issued = match self.gossip.shared().get(&key) {
-            Some(SharedValue::Member(old_certificate)) => old_certificate.issued(),
-            Some(_) | None => None,
-        };
+
         // The member adopts the certificate with the latest time of issue, so the new one must be
         // later than the old one even if the clock is behind.
-        let issued = Wall(now.wall.0.max(last_issued.map_or(0, |last_issued| last_issued.0 + 1)));
+        let key = SharedKey::Member(node);
+        let mut issued = now.wall;
+        if let Some(SharedValue::Member(old_certificate)) = self.gossip.shared().get(&key)
+            && let Some(last_issued) = old_certificate.issued()
+        {
+            issued = issued.max(Wall(last_issued.0 + 1));
+        }
+
+        // The serial number consists of eight random bytes.
         let seed = self.out.seed();
         let serial = seed.iter().take(8).fold(0, |serial, byte| (serial << 8) | u64::from(*byte));
         let certificate =
             self.profile.certificate.issue(&self.key, node, role, serial, issued, None);
+
         self.write_revocation(now, node, Some(role));
         self.gossip.share(now, key, SharedValue::Member(Arc::new(certificate)), &mut self.out);
         self.out.internal_event(InternalEvent::Event(
@@ -474,16 +491,19 @@ impl Node {
         );
     }
 
+    /// Renames this node. If it is the only member, a default cluster name follows the new name.
     pub(super) fn rename(&mut self, now: Now, name: &str) -> Result<(), CommandError> {
         let Some(name) = Self::valid_name(name).map(str::to_owned) else {
             return Err(CommandError::Invalid { field: "name", value: name.to_owned() });
         };
+
         let old_name = std::mem::replace(&mut self.profile.name, name.clone());
         let is_named_after_node =
             self.profile.cluster_name == default_names::cluster_name(&old_name);
         if is_named_after_node && self.roster.iter().count() == 1 {
             self.profile.cluster_name = default_names::cluster_name(&name);
         }
+
         self.store_profile(now, EventKind::NodeRenamed { old: old_name, new: name });
         Ok(())
     }
@@ -497,6 +517,7 @@ impl Node {
             let value = format!("{labels:?}");
             return Err(CommandError::Invalid { field: "labels", value });
         }
+
         let formatted_labels = labels.iter().map(|(key, value)| format!("{key}={value}")).collect();
         self.profile.labels = labels;
         self.store_profile(now, EventKind::LabelsSet { labels: formatted_labels });
@@ -510,6 +531,7 @@ impl Node {
         self.store_profile(now, EventKind::ProgramsAllowed { cluster, confined });
     }
 
+    /// Writes a changed profile to disk, records the change as the event `kind`, and publishes it.
     fn store_profile(&mut self, now: Now, kind: EventKind) {
         self.out.record(StoreRecord::Profile(self.profile.clone()));
         self.out.event_by(self.me, kind);
@@ -518,20 +540,7 @@ impl Node {
     }
 }
 
-/// Adapts a command handler that does not use supervision.
-fn without_supervision<T>(
-    handler: impl FnOnce(
-        NodeId,
-        T,
-        LocalView<'_>,
-        &mut crate::outbox::Outbox,
-    ) -> Result<(), CommandError>,
-) -> impl FnOnce(
-    &Supervision,
-    NodeId,
-    T,
-    LocalView<'_>,
-    &mut crate::outbox::Outbox,
-) -> Result<(), CommandError> {
-    |_, actor, argument, view, out| handler(actor, argument, view, out)
+/// Returns the order to run an agent that replaces no other, and begins without data.
+fn new_agent_order(spec: AgentSpec, pin: Option<NodeId>) -> AgentOrder {
+    AgentOrder { spec, pin, replace: false, run: true, first_data: None, restores_data: false }
 }

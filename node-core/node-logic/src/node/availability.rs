@@ -1,4 +1,8 @@
 //! Sightings: what this node can tell about each agent at this moment, for its availability.
+//!
+//! Every node observes every agent, because a host cannot report its own failure. The nodes may
+//! therefore disagree, so each observation carries the strength of its [`Evidence`], and the
+//! strongest prevails. The shell collects [`Node::sightings`] to build the history of outages.
 
 use std::time::Duration;
 
@@ -22,7 +26,8 @@ use crate::{
     },
 };
 
-/// Longest time from an exit to a start that is attributed to it. A longer backoff is seen itself.
+/// Longest time after an exit within which a start is blamed on that exit. A longer backoff is
+/// observed directly, as the phase `BackingOff`.
 const SHORT_BACKOFF: Duration = Duration::from_secs(2);
 
 /// Strength of an observation. Where nodes disagree, the later variant prevails.
@@ -96,8 +101,12 @@ pub enum Sighting {
 }
 
 impl Sighting {
+    fn known(evidence: Evidence, state: ServiceState) -> Self {
+        Self::Known(Observation { evidence, state })
+    }
+
     fn down(evidence: Evidence, cause: OutageCause) -> Self {
-        Self::Known(Observation { evidence, state: ServiceState::Down(cause) })
+        Self::known(evidence, ServiceState::Down(cause))
     }
 
     /// Ranks the replicas of a service, which is as available as its best replica. An outage of all
@@ -120,12 +129,13 @@ impl Sighting {
 }
 
 impl Node {
-    /// Returns a sighting of every agent, and one for all replicas of a service. `last_host` returns
+    /// Returns a sighting of every agent; the replicas of a service share one. `last_host` returns
     /// the node on which an agent was last seen up.
     ///
     /// The list is empty while this node starts, resumes, leaves, or has lost its network.
     #[must_use]
     pub fn sightings(&self, last_host: impl Fn(&Name) -> Option<NodeId>) -> Vec<(Name, Sighting)> {
+        // A node that has lost its own network would wrongly see all other hosts as offline.
         let is_cut_off = self.membership.has_lost_witness(self.now)
             && self.members().count() > 1
             && self.alive_members() == 1
@@ -137,33 +147,41 @@ impl Node {
 
         let candidates = self.supervision.candidates(self.local_view());
         let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
-        let best_sighting = |spec: &AgentSpec| {
-            spec.instances()
+
+        let mut sightings = Vec::new();
+        for spec in self.specs() {
+            let best = spec
+                .instances()
                 .filter_map(|name| desired_state(&self.gossip, &name))
                 .map(|desired| self.sighting(&desired, inputs, last_host(&spec.name)))
-                .max_by_key(Sighting::rank)
-        };
-        self.specs().filter_map(|spec| Some((spec.name.clone(), best_sighting(spec)?))).collect()
+                .max_by_key(Sighting::rank);
+            if let Some(sighting) = best {
+                sightings.push((spec.name.clone(), sighting));
+            }
+        }
+        sightings
     }
 
     fn alive_members(&self) -> usize {
         self.members().filter(|(_, _, state)| *state == PeerState::Alive).count()
     }
 
+    /// Returns the sighting of a single agent or replica.
     fn sighting(
         &self,
         desired: &DesiredState<'_>,
         inputs: DecisionInputs<'_>,
         last_host: Option<NodeId>,
     ) -> Sighting {
-        let known = |evidence, state| Sighting::Known(Observation { evidence, state });
         let holder = inputs.holder(&desired.name);
         let is_finished = holder.is_some_and(|(_, status)| status.phase == AgentPhase::Finished);
         if !desired.intent.run || is_finished {
-            return known(Evidence::Reported, ServiceState::Stopped);
+            return Sighting::known(Evidence::Reported, ServiceState::Stopped);
         }
+
+        // A spare is a second instance, which serves while the host of the first is suspect.
         if let Some(node) = self.supervision.spare_host(&desired.name) {
-            return known(Evidence::Witnessed, ServiceState::Up(node));
+            return Sighting::known(Evidence::Witnessed, ServiceState::Up(node));
         }
 
         match holder {
@@ -173,6 +191,7 @@ impl Node {
         }
     }
 
+    /// Returns the sighting of an agent that the present node `host` reports.
     fn hosted_sighting(
         &self,
         desired: &DesiredState<'_>,
@@ -185,8 +204,10 @@ impl Node {
 
         if let Some(mut cause) = self.outage_cause(desired, host, status) {
             // A takeover may begin in the same step in which the former host is lost.
-            let lost_host = last_host.filter(|node| !self.membership.is_present(*node));
-            if let Some(node) = lost_host.filter(|_| cause == OutageCause::Starting) {
+            if cause == OutageCause::Starting
+                && let Some(node) = last_host
+                && !self.membership.is_present(node)
+            {
                 cause = self.absence_cause(node);
             }
 
@@ -203,15 +224,21 @@ impl Node {
             return Sighting::Known(observation);
         }
 
-        let silence = self.membership.peer(host).map(|peer| peer.silence(self.now.at));
-        if silence.is_some_and(|silence| silence > OVERDUE_AFTER) {
-            return Sighting::Doubtful { silent_host: is_single.then_some(host) };
+        // The agent serves according to its status, but the status of a silent host may be stale.
+        if let Some(peer) = self.membership.peer(host)
+            && peer.silence(self.now.at) > OVERDUE_AFTER
+        {
+            let silent_host = if is_single { Some(host) } else { None };
+            return Sighting::Doubtful { silent_host };
         }
+
+        // An agent in a crash loop counts as up only once it has survived its first seconds.
         let is_looping = crash_state(status, self.now.wall) == Some(CrashState::Looping);
         if is_looping && self.now.wall.since(status.since) < TRIAL_TIME {
             return Sighting::Doubtful { silent_host: None };
         }
-        Sighting::Known(Observation { evidence, state: ServiceState::Up(host) })
+
+        Sighting::known(evidence, ServiceState::Up(host))
     }
 
     /// Returns the reason why an instance on a present host does not serve; `None` if it does.
@@ -222,13 +249,13 @@ impl Node {
         status: &AgentStatus,
     ) -> Option<OutageCause> {
         let phase = status.phase;
-        if phase == AgentPhase::Running
-            || phase == AgentPhase::Migrating && desired.spec.may_overlap()
-        {
-            let engine_fault = self
-                .lacks_engine(desired.spec, host)
-                .then_some("the container engine did not answer");
-            let fault = engine_fault.or_else(|| service_fault(status))?;
+        let serves_while_moving = phase == AgentPhase::Migrating && desired.spec.may_overlap();
+        if phase == AgentPhase::Running || serves_while_moving {
+            let fault = if self.lacks_engine(desired.spec, host) {
+                "the container engine did not answer"
+            } else {
+                service_fault(status)?
+            };
             return Some(OutageCause::Fault(fault.to_owned()));
         }
 
@@ -236,12 +263,12 @@ impl Node {
             && status.exit_times.last().is_some_and(|at| status.since.since(*at) < SHORT_BACKOFF);
         let has_exited =
             follows_exit || matches!(phase, AgentPhase::BackingOff | AgentPhase::Failed);
-        if let Some(exit) = status.last_exit.as_ref().filter(|_| has_exited) {
+        if has_exited && let Some(exit) = &status.last_exit {
             return Some(OutageCause::Exit(exit.cause()));
         }
 
         let update = Update::of(&self.gossip, &desired.spec.name);
-        Some(if is_leaving(self.local_view(), host) {
+        let cause = if is_leaving(self.local_view(), host) {
             OutageCause::ShutDown(host)
         } else if matches!(phase, AgentPhase::Migrating | AgentPhase::Arriving) {
             OutageCause::Move
@@ -249,9 +276,11 @@ impl Node {
             OutageCause::Update
         } else {
             OutageCause::Starting
-        })
+        };
+        Some(cause)
     }
 
+    /// Returns the sighting of an agent that should run, but that no present node reports.
     fn unhosted_sighting(
         &self,
         desired: &DesiredState<'_>,
@@ -261,13 +290,19 @@ impl Node {
         if self.may_run_detached(desired, last_host) {
             return Sighting::Unknown;
         }
-        if let Some(host) = last_host.filter(|host| !self.membership.is_present(*host)) {
+
+        if let Some(host) = last_host
+            && !self.membership.is_present(host)
+        {
+            // The agent may still run on the other side of a partition, so the outage counts as
+            // witnessed only if this node saw the loss, or has stayed with the majority.
             let is_seen = matches!(self.membership.loss(self.now, host), Some(Loss::Seen { .. }));
             let has_majority = self.membership.has_kept_majority(host);
             let evidence =
                 if is_seen || has_majority { Evidence::Witnessed } else { Evidence::Inferred };
             return Sighting::down(evidence, self.absence_cause(host));
         }
+
         if let Some((_, exit)) = inputs.failure(desired) {
             return Sighting::down(Evidence::Inferred, OutageCause::Exit(exit.cause()));
         }
@@ -304,28 +339,30 @@ impl Node {
         }
     }
 
-    /// Returns `true` if a stack starts with its node, so that its containers may be running already.
+    /// Returns `true` if a stack starts together with its node, so that its containers may be
+    /// running already.
     fn may_attach(&self, desired: &DesiredState<'_>, host: NodeId, status: &AgentStatus) -> bool {
-        let node_start = summary_of(&self.gossip, host).map(|summary| summary.started);
-        desired.spec.outlives_node()
-            && node_start.is_some_and(|start| status.since.since(start) < MAX_SETTLE_TIME)
+        let Some(summary) = summary_of(&self.gossip, host) else { return false };
+        desired.spec.outlives_node() && status.since.since(summary.started) < MAX_SETTLE_TIME
     }
 
-    /// Returns `true` if the containers of a stack may run on a computer that is on, without its node.
+    /// Returns `true` if the containers of a stack may still run on a computer that is on, although
+    /// its node has stopped.
     fn may_run_detached(&self, desired: &DesiredState<'_>, last_host: Option<NodeId>) -> bool {
         if !desired.spec.outlives_node() {
             return false;
         }
-        let is_refusing = |node| self.membership.is_refusing(self.now, node);
+
+        // A computer that refuses connections is on, but runs no node.
         let Some(host) = last_host else {
-            return self.members().any(|(node, _, _)| is_refusing(node));
+            return self.members().any(|(node, _, _)| self.membership.is_refusing(self.now, node));
         };
 
         let status = status_of(&self.gossip, host, &desired.name);
         let is_announced = self.membership.state(host) == PeerState::Left
             || status.is_some_and(|status| status.lease == StackLease::Extended);
-        (is_announced || is_refusing(host))
-            && lease_hold(self.local_view(), desired, host).is_some()
+        let may_be_on = is_announced || self.membership.is_refusing(self.now, host);
+        may_be_on && lease_hold(self.local_view(), desired, host).is_some()
     }
 }
 
@@ -334,6 +371,8 @@ fn failed_check_time(spec: &AgentSpec, status: &AgentStatus) -> Option<Duration>
     let ExitReason::Unhealthy { port, .. } = &status.last_exit.as_ref()?.reason else {
         return None;
     };
-    let check = &spec.ports.iter().find(|it| it.name.as_str() == port.as_str())?.health;
-    Some(Duration::from_millis(check.every_ms).saturating_mul(check.failures.saturating_sub(1)))
+    let failed_port = spec.ports.iter().find(|other| other.name.as_str() == port.as_str())?;
+
+    let interval = Duration::from_millis(failed_port.health.every_ms);
+    Some(interval.saturating_mul(failed_port.health.failures.saturating_sub(1)))
 }

@@ -1,4 +1,9 @@
 //! Changes of the cluster: members discovered, admitted and removed.
+//!
+//! The *roster* lists the members and their roles. Each node derives it from the certificates in
+//! the shared values, and passes changes on to its services. New nodes join through `pairing` over
+//! the *lobby*, a network that is open to non-members; this file applies the results. It also
+//! publishes the *summary*, the record in which a node describes itself to the other members.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -37,6 +42,7 @@ impl Node {
         self.roster = self.roster.next(&self.profile.certificate, self.gossip.shared(), now.wall);
         self.on_limits(now, &old_roster);
         self.membership.on_roster(now, &self.roster, &mut self.out);
+
         let members = self.roster.members();
         for node in old_roster.members().difference(&members) {
             self.record_departure(now, *node);
@@ -45,12 +51,15 @@ impl Node {
             self.direct_requests.remove(node);
         }
         self.events.on_members(|node| members.contains(&node));
+
+        // The network layer admits only members.
         let allowed: BTreeSet<NodeId> =
             members.iter().copied().filter(|node| *node != self.me).collect();
         if allowed != self.allowed {
             self.allowed.clone_from(&allowed);
             self.out.effect(Effect::Allow(allowed));
         }
+
         self.distribute_certificates(now);
         self.update_pairing(now);
         if !old_roster.iter().eq(self.roster.iter()) {
@@ -72,34 +81,49 @@ impl Node {
 
     /// Returns the join requests received by other admins; empty if this node is not an admin.
     pub(super) fn remote_join_requests(&self) -> Vec<RequestView> {
-        let is_admin = |node| self.roster.role(node) == Some(Role::Admin);
-        let hosts = self.roster.iter().map(|(node, _)| node).filter(|node| *node != self.me);
-        let hosts = hosts.filter(|node| is_admin(*node) && self.membership.is_present(*node));
-        let requests =
-            hosts.filter_map(|host| Some((host, &summary_of(&self.gossip, host)?.requests)));
-        let requests = requests.flat_map(|(host, requests)| {
-            let direct_requests = self.direct_requests.get(&host).map_or(&[][..], Vec::as_slice);
-            let requests = requests.iter().filter(move |request| direct_requests.contains(request));
-            requests.map(move |request| RequestView { host: Some(host), ..request.clone() })
-        });
-        let is_pending = |request: &RequestView| self.roster.role(request.node).is_none();
-        if is_admin(self.me) { requests.filter(is_pending).collect() } else { Vec::new() }
+        if self.roster.role(self.me) != Some(Role::Admin) {
+            return Vec::new();
+        }
+
+        let mut requests = Vec::new();
+        for (host, role) in self.roster.iter() {
+            if host == self.me || role != Role::Admin || !self.membership.is_present(host) {
+                continue;
+            }
+            let Some(summary) = summary_of(&self.gossip, host) else { continue };
+            let Some(direct_requests) = self.direct_requests.get(&host) else { continue };
+
+            for request in &summary.requests {
+                // A forwarded summary is not signed and could be forged, so a request counts only
+                // if the admin has also sent it directly.
+                let is_authentic = direct_requests.contains(request);
+                let is_pending = self.roster.role(request.node).is_none();
+                if is_authentic && is_pending {
+                    requests.push(RequestView { host: Some(host), ..request.clone() });
+                }
+            }
+        }
+        requests
     }
 
     /// Adopts a certificate that an admin issued to this node, if it is newer, or if the present
     /// one has become void.
     fn renew_certificate(&mut self, now: Now) {
-        let shared_certificate = self.gossip.shared().get(&SharedKey::Member(self.me));
-        let Some(SharedValue::Member(shared_certificate)) = shared_certificate else { return };
+        let shared_value = self.gossip.shared().get(&SharedKey::Member(self.me));
+        let Some(SharedValue::Member(shared_certificate)) = shared_value else { return };
         let own_certificate = &self.profile.certificate;
+
         let is_newer = shared_certificate.issued() > own_certificate.issued();
-        let is_for_this_node = |(node, _): (NodeId, Role)| node == self.me;
-        let is_valid =
-            |certificate: &Certificate| self.roster.revoked().role(certificate).is_some();
-        if (is_newer || !is_valid(own_certificate) && is_valid(shared_certificate))
-            && shared_certificate
-                .verify(own_certificate.cluster, now.wall)
-                .is_ok_and(is_for_this_node)
+        if !is_newer {
+            let revoked = self.roster.revoked();
+            let is_own_valid = revoked.role(own_certificate).is_some();
+            if is_own_valid || revoked.role(shared_certificate).is_none() {
+                return;
+            }
+        }
+
+        if let Ok((node, _)) = shared_certificate.verify(own_certificate.cluster, now.wall)
+            && node == self.me
         {
             self.profile.certificate = Certificate::clone(shared_certificate);
             self.out.record(StoreRecord::Profile(self.profile.clone()));
@@ -120,15 +144,23 @@ impl Node {
             | EventKind::MemberLeft { node } => *node,
             _ => return true,
         };
-        let rank = |witness: NodeId| (rendezvous(node, witness), witness);
-        let own_rank = rank(self.me);
-        let is_gone =
-            |node| matches!(self.membership.state(node), PeerState::Down | PeerState::Left);
-        let ranks_before_this_node =
-            |witness: &NodeId| *witness != node && rank(*witness) < own_rank && !is_gone(*witness);
-        let members = self.roster.iter().map(|(member, _)| member);
-        members.filter(ranks_before_this_node).take(Self::WITNESS_COUNT).count()
-            < Self::WITNESS_COUNT
+
+        let own_rank = witness_rank(node, self.me);
+        let mut witnesses_ahead = 0;
+        for (member, _) in self.roster.iter() {
+            if member == node || witness_rank(node, member) >= own_rank {
+                continue;
+            }
+            if matches!(self.membership.state(member), PeerState::Down | PeerState::Left) {
+                continue;
+            }
+
+            witnesses_ahead += 1;
+            if witnesses_ahead == Self::WITNESS_COUNT {
+                return false;
+            }
+        }
+        true
     }
 
     /// Passes the current identity and roster of this node to pairing.
@@ -152,13 +184,43 @@ impl Node {
     /// Publishes the summary of this node, and updates its name and LAN addresses in the shared
     /// values.
     pub(super) fn publish_summary(&mut self) {
-        let cpus = self.machine.cpus;
-        let memory_mib = self.machine.memory_mib;
+        let summary = self.build_summary();
+
+        let name = SharedValue::NodeName(summary.name.clone());
+        self.share_if_changed(SharedKey::NodeName(self.me), name);
+
+        // Until the first report, the addresses of the last run remain.
+        if !self.lan_addresses.is_empty() {
+            let addresses = SharedValue::LanAddresses(self.lan_addresses.clone());
+            self.share_if_changed(SharedKey::LanAddresses(self.me), addresses);
+        }
+
+        if summary.portable != self.local_view().is_portable(self.me) {
+            let mark = if summary.portable { SharedValue::Portable } else { SharedValue::Deleted };
+            self.out.write_shared(SharedKey::Portable(self.me), mark);
+        }
+
+        let record = NodeRecord::Summary(Arc::new(summary));
+        self.out.publish_record(NodeRecordKey::Summary, Some(record));
+    }
+
+    fn share_if_changed(&mut self, key: SharedKey, value: SharedValue) {
+        if self.gossip.shared().get(&key) != Some(&value) {
+            self.out.write_shared(key, value);
+        }
+    }
+
+    fn build_summary(&self) -> NodeSummary {
+        let node_load =
+            NodeLoad::from_machine_load(self.load, self.machine.cpus, self.machine.memory_mib);
+
+        // A computer with a GPU gets the label `gpu`, unless its user has set that label.
         let mut labels = self.profile.labels.clone();
         if self.machine.gpu || !self.sensors.gpus.is_empty() {
             labels.entry("gpu".to_owned()).or_insert_with(|| "yes".to_owned());
         }
-        let summary = NodeSummary {
+
+        NodeSummary {
             name: self.profile.name.clone(),
             version: self.machine.version.clone(),
             os: self.machine.os.clone(),
@@ -174,65 +236,63 @@ impl Node {
             started: self.started,
             load: self.load,
             disk: self.disk,
-            ask: bidder::ask(
-                self.machine.ask,
-                NodeLoad::from_machine_load(self.load, cpus, memory_mib),
-            ),
+            ask: bidder::ask(self.machine.ask, node_load),
             requests: self.published_requests.clone(),
             portable: self.is_portable(),
             away_since: self.profile.whereabouts.away_since,
             networks: self.networks.clone(),
             sensors: self.sensors.clone(),
             can_confine: self.machine.can_confine,
-        };
-        let name = (SharedKey::NodeName(self.me), SharedValue::NodeName(summary.name.clone()));
-        // Until the first report, the addresses of the last run remain.
-        let addresses = (!self.lan_addresses.is_empty()).then(|| {
-            let addresses = SharedValue::LanAddresses(self.lan_addresses.clone());
-            (SharedKey::LanAddresses(self.me), addresses)
-        });
-        for (key, value) in [name].into_iter().chain(addresses) {
-            if self.gossip.shared().get(&key) != Some(&value) {
-                self.out.write_shared(key, value);
-            }
         }
-        if summary.portable != self.local_view().is_portable(self.me) {
-            let mark = if summary.portable { SharedValue::Portable } else { SharedValue::Deleted };
-            self.out.write_shared(SharedKey::Portable(self.me), mark);
-        }
-        let value = NodeRecord::Summary(Arc::new(summary));
-        self.out.publish_record(NodeRecordKey::Summary, Some(value));
     }
 
     /// Returns some other admins that are up, with their lobby addresses, for nodes that request to
     /// join here.
     pub(super) fn other_admins(&self) -> Vec<Referral> {
-        let is_up = |node| node != self.me && self.membership.state(node) == PeerState::Alive;
-        let admins = self.roster.iter().filter(|(node, role)| *role == Role::Admin && is_up(*node));
-        let referral = |(node, _)| Referral::new(node, &summary_of(&self.gossip, node)?.lobby);
-        admins.filter_map(referral).take(Referral::MAX).collect()
+        let mut referrals = Vec::new();
+        for (node, role) in self.roster.iter() {
+            if referrals.len() == Referral::MAX {
+                break;
+            }
+
+            let is_other_admin = node != self.me && role == Role::Admin;
+            if is_other_admin
+                && self.membership.state(node) == PeerState::Alive
+                && let Some(summary) = summary_of(&self.gossip, node)
+                && let Some(referral) = Referral::new(node, &summary.lobby)
+            {
+                referrals.push(referral);
+            }
+        }
+        referrals
     }
 
     /// Returns the known addresses of a member.
     pub(super) fn addresses_of(&self, node: NodeId) -> Vec<String> {
-        let published_addresses =
-            summary_of(&self.gossip, node).map(|summary| summary.addresses.as_slice());
-        let lobby_addresses = self.reported_addresses.get(&node).map(Vec::as_slice);
-        let addresses: BTreeSet<&String> =
-            published_addresses.into_iter().chain(lobby_addresses).flatten().collect();
-        addresses.into_iter().cloned().collect()
+        let mut addresses: BTreeSet<String> = BTreeSet::new();
+        if let Some(summary) = summary_of(&self.gossip, node) {
+            addresses.extend(summary.addresses.iter().cloned());
+        }
+        if let Some(reported) = self.reported_addresses.get(&node) {
+            addresses.extend(reported.iter().cloned());
+        }
+
+        addresses.into_iter().collect()
     }
 
     /// Applies changes that `from` pushed or sent.
     pub(super) fn on_delta(&mut self, now: Now, from: NodeId, delta: GossipDelta) {
         if let GossipDelta::Shared(writes) = delta {
-            return self.on_writes(now, writes);
+            self.on_writes(now, writes);
+            return;
         }
+
         if let GossipDelta::Shard(delta) = &delta
             && delta.origin == from
         {
             self.record_direct_requests(now, delta);
         }
+
         let roster = &self.roster;
         let is_member = |node: NodeId| roster.role(node).is_some();
         self.gossip.on_delta(now, from, delta, &is_member, &mut self.out);
@@ -274,21 +334,7 @@ impl Node {
             Command::Ask { peer } => self.pairing.request_to_join(now, ticket, peer),
             Command::Withdraw => self.pairing.withdraw(now, ticket),
             Command::Confirm => self.pairing.confirm(now, ticket),
-            Command::Accept { node, role } => {
-                let remote_requests = self.remote_join_requests();
-                match remote_requests.iter().find(|request| request.node == node) {
-                    Some(request)
-                        if self
-                            .pairing
-                            .requests()
-                            .iter()
-                            .all(|local_request| local_request.node != node) =>
-                    {
-                        self.pairing.admit_forwarded(now, ticket, request, role);
-                    }
-                    Some(_) | None => self.pairing.accept(now, ticket, node, role),
-                }
-            }
+            Command::Accept { node, role } => self.accept_join_request(now, ticket, node, role),
             Command::Refuse { node } => self.pairing.refuse(now, ticket, node),
             Command::Invite { role, ttl, reusable } => {
                 if ttl.is_zero() || ttl > self.settings.max_invite_age {
@@ -301,9 +347,26 @@ impl Node {
             Command::UseInvite { host, key } => self.pairing.use_invite(now, ticket, host, key),
             _ => {}
         }
+
         Ok(())
     }
 
+    /// Admits `node`, which has asked either this node or another admin to let it join.
+    fn accept_join_request(&mut self, now: Now, ticket: Ticket, node: NodeId, role: Role) {
+        let has_asked_here = self.pairing.requests().iter().any(|request| request.node == node);
+
+        if !has_asked_here && let Some(request) = self.remote_join_request_of(node) {
+            self.pairing.admit_forwarded(now, ticket, &request, role);
+        } else {
+            self.pairing.accept(now, ticket, node, role);
+        }
+    }
+
+    fn remote_join_request_of(&self, node: NodeId) -> Option<RequestView> {
+        self.remote_join_requests().into_iter().find(|request| request.node == node)
+    }
+
+    /// Carries out everything that pairing has queued.
     pub(super) fn take_pairing_outputs(&mut self, now: Now) {
         while let Some(output) = self.pairing.take_output() {
             match output {
@@ -338,17 +401,15 @@ impl Node {
                 PairingOutput::Admitted { node, name, certificate } => {
                     // The current network becomes a home only if the joiner contacted this node. A
                     // request that another admin received may have come from another network.
-                    if self
-                        .remote_join_requests()
-                        .iter()
-                        .all(|remote_request| remote_request.node != node)
-                    {
+                    if self.remote_join_request_of(node).is_none() {
                         self.add_homes();
                     }
+
                     let role = certificate.role().unwrap_or(Role::Observer);
                     self.limit_readmitted(now, node, role);
                     let value = SharedValue::Member(Arc::new(certificate));
                     self.gossip.share(now, SharedKey::Member(node), value, &mut self.out);
+
                     let kind = EventKind::MemberAdmitted { node, name, role };
                     self.out.event_by(self.me, kind);
                 }
@@ -362,6 +423,8 @@ impl Node {
                 PairingOutput::Reply { ticket, result } => self.replies.push((ticket, result)),
             }
         }
+
+        // The summary lists the open join requests, so that other admins can accept them too.
         let requests = self.pairing.requests();
         if requests != self.published_requests {
             self.published_requests = requests;
@@ -382,15 +445,19 @@ impl Node {
         if self.gossip.shared().stamp(&key).is_none()
             && let Some(certificate) = self.roster.revoked().valid_part(certificate)
         {
+            // With the oldest stamp, this copy yields to any value that gossip brings later.
             let value = SharedValue::Member(Arc::new(certificate));
             self.gossip.adopt(now, key, Stamp::oldest(self.me), value, &mut self.out);
             self.refresh_members(now);
         }
+
         self.reported_addresses.insert(node, addresses);
         self.membership.on_discovered(now, node);
     }
 }
 
-fn rendezvous(node: NodeId, witness: NodeId) -> u64 {
-    mix(words(&node.0).chain(words(&witness.0)))
+/// Ranks `witness` among the possible witnesses of `node`: by rendezvous hash, then by id.
+fn witness_rank(node: NodeId, witness: NodeId) -> (u64, NodeId) {
+    let hash = mix(words(&node.0).chain(words(&witness.0)));
+    (hash, witness)
 }

@@ -1,4 +1,7 @@
 //! Commands of users and programs to a node.
+//!
+//! Each command comes with a ticket, to which the node replies at once or when the work is done.
+//! `authority` defines the role that a command requires, and passes it to the responsible service.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -58,8 +61,8 @@ pub enum Command {
         spec: Option<Box<AgentSpec>>,
         secrets: Vec<(SecretName, SecretValue)>,
     },
-    /// Adds the pins of the images that an agent of the actor runs, without a restart. Does
-    /// nothing during an update.
+    /// Records the exact images (their pins) that an agent of the issuing member runs, without a
+    /// restart. Does nothing during an update.
     FixImages { name: Name, images: ServiceImages },
     /// Moves an agent to a node; `None` leaves the choice to the placement strategy.
     MoveAgent { name: Name, to: Option<NodeId> },
@@ -78,9 +81,9 @@ pub enum Command {
         replacements: Vec<(Name, Replacement)>,
         secrets: Vec<(SecretName, SecretValue)>,
     },
-    /// Makes a problem of an operation on data that has failed after its client left.
+    /// Opens a problem because an operation on data failed after its client had left.
     ReportDataFailure { name: Name, reason: String },
-    /// Ends the problem of a failed operation on data, whose client has got the error.
+    /// Closes the problem about a failed operation on data, because its client has seen the error.
     DismissDataFailure { name: Name },
     /// Claims names for this node.
     Register { names: Vec<(Name, Metadata)> },

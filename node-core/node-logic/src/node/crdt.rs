@@ -1,4 +1,7 @@
 //! CRDT counters and variables: reads, and events about their changes.
+//!
+//! These values merge without conflicts, so they need no consensus and stay writable during a
+//! partition. The `crdt` service holds them; this file connects it to clients and the event log.
 
 use covey_cluster_logic::coordination::{CoordinationError, CounterView, VariableView};
 use covey_types::{
@@ -22,16 +25,19 @@ impl Node {
         actor: NodeId,
         command: CrdtCommand,
     ) -> Result<CrdtOutcome, CoordinationError> {
+        // The event shows the previous value, which has to be read before the change.
         let target = match &command {
-            CrdtCommand::Count { counter, by } => ChangedValue::Counter(counter.clone(), *by),
-            CrdtCommand::Variable { variable, reach, .. } => {
-                let old_view = self.crdt_variable(variable, *reach);
-                ChangedValue::Variable(variable.clone(), *reach, old_view)
+            CrdtCommand::Count { counter, by } => {
+                ChangedValue::Counter { counter: counter.clone(), by: *by }
             }
+            CrdtCommand::Variable { variable, reach, .. } => ChangedValue::Variable {
+                variable: variable.clone(),
+                reach: *reach,
+                old_view: self.crdt_variable(variable, *reach),
+            },
         };
-        let crdt = &mut self.crdt;
-        let gossip = &self.gossip;
-        let outcome = crdt.on_command(now, actor, command, gossip, &mut self.out)?;
+
+        let outcome = self.crdt.on_command(now, actor, command, &self.gossip, &mut self.out)?;
         if let Some((name, kind)) = self.change_event(target, outcome) {
             self.record_limited(now, Some(actor), name, kind);
         }
@@ -42,32 +48,30 @@ impl Node {
     fn change_event(
         &self,
         target: ChangedValue,
-        response: CrdtOutcome,
+        outcome: CrdtOutcome,
     ) -> Option<(Name, EventKind)> {
-        match (target, response) {
-            (ChangedValue::Counter(counter, by), CrdtOutcome::Counted { value }) => {
+        match target {
+            ChangedValue::Counter { counter, by } => {
+                let CrdtOutcome::Counted { value } = outcome else { return None };
                 let value = value.to_string();
                 Some((counter.clone(), EventKind::CounterChanged { counter, by, value }))
             }
-            (ChangedValue::Variable(variable, reach, old_view), outcome) => {
+            ChangedValue::Variable { variable, reach, old_view } => {
                 let removed = outcome == CrdtOutcome::Erased;
                 if removed && old_view.is_none() {
                     return None;
                 }
+
                 let scope = match reach {
                     CrdtScope::Local => ReplicationScope::Local,
                     CrdtScope::Global => ReplicationScope::Global,
                 };
-                let excerpt = |view: Option<VariableView>| {
-                    let value = view?.value.filter(|_| reach == CrdtScope::Global)?;
-                    Some(Excerpt::new(&value))
-                };
-                let new = excerpt(self.crdt_variable(&variable, reach));
+                let old = excerpt(old_view, reach);
+                let new = excerpt(self.crdt_variable(&variable, reach), reach);
+
                 let name = variable.clone();
-                let old = excerpt(old_view);
                 Some((name, EventKind::VariableWritten { variable, scope, old, new, removed }))
             }
-            (ChangedValue::Counter(..), _) => None,
         }
     }
 
@@ -104,13 +108,23 @@ impl Node {
             CrdtScope::Local => self.crdt.locals().map(|(name, _)| name).collect(),
             CrdtScope::Global => self.crdt.variables().collect(),
         };
-        let views = names.into_iter().filter_map(|name| self.crdt_variable(name, scope));
-        views.take(limit).collect()
+
+        names.into_iter().filter_map(|name| self.crdt_variable(name, scope)).take(limit).collect()
     }
 }
 
 /// Subject of a change, with its previous state.
 enum ChangedValue {
-    Counter(Name, i64),
-    Variable(Name, CrdtScope, Option<VariableView>),
+    Counter { counter: Name, by: i64 },
+    Variable { variable: Name, reach: CrdtScope, old_view: Option<VariableView> },
+}
+
+/// Returns the part of a variable's value that an event shows. Events reach every node, so they
+/// omit the values of local variables.
+fn excerpt(view: Option<VariableView>, reach: CrdtScope) -> Option<Excerpt> {
+    let value = view?.value?;
+    match reach {
+        CrdtScope::Local => None,
+        CrdtScope::Global => Some(Excerpt::new(&value)),
+    }
 }

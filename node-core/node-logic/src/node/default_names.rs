@@ -1,6 +1,9 @@
 //! Default names: of a new cluster, and of a node whose host name another member has too.
+//!
+//! Computers that were set up alike often share a host name. The member that was admitted first
+//! keeps the name, and each later member appends a number. A name that a user chose stays as it is.
 
-use covey_types::{certificate::Certificate, ids::NodeId};
+use covey_types::{certificate::Certificate, ids::NodeId, time::Wall};
 
 use crate::{
     node::Node,
@@ -19,44 +22,66 @@ impl Node {
     /// older member has the same name.
     pub(super) fn resolve_name_conflict(&mut self) {
         let Some(host_name) = self.machine.host_name.as_deref() else { return };
-        let name_of = |node: NodeId| match self.gossip.shared().get(&SharedKey::NodeName(node)) {
-            Some(SharedValue::NodeName(name)) => Some(name.as_str()),
-            Some(_) | None => None,
-        };
-        let admission =
-            |node: NodeId| (self.certificate_of(node).and_then(Certificate::issued), node);
-        let own_admission = admission(self.me);
-        let other_members = self.roster.iter().filter(|(node, _)| *node != self.me);
-        let others: Vec<(&str, bool)> = other_members
-            .filter_map(|(node, _)| Some((name_of(node)?, admission(node) < own_admission)))
-            .collect();
-        if let Some(name) = replacement(host_name, &self.profile.name, &others) {
-            // The shell shortens the host name, so that the numbered name is valid.
-            drop(self.rename(self.now, &name));
+
+        let own_admission = self.admission_order(self.me);
+        let mut others = Vec::new();
+        for (node, _) in self.roster.iter().filter(|(node, _)| *node != self.me) {
+            let shared_name = self.gossip.shared().get(&SharedKey::NodeName(node));
+            if let Some(SharedValue::NodeName(name)) = shared_name {
+                let is_older = self.admission_order(node) < own_admission;
+                others.push(OtherMember { name: name.as_str(), is_older });
+            }
         }
+
+        if let Some(name) = replacement(host_name, &self.profile.name, &others) {
+            // This cannot fail: the shell shortens the host name enough to leave room for a number.
+            let _ = self.rename(self.now, &name);
+        }
+    }
+
+    /// Orders members by the time at which their certificates were issued, then by id.
+    fn admission_order(&self, node: NodeId) -> (Option<Wall>, NodeId) {
+        (self.certificate_of(node).and_then(Certificate::issued), node)
     }
 }
 
-/// Returns the first free numbered name if the name `own` has to be replaced. `others` has the names
-/// of the other members, each with `true` for a member that was admitted earlier.
-fn replacement(host_name: &str, own: &str, others: &[(&str, bool)]) -> Option<String> {
+struct OtherMember<'a> {
+    name: &'a str,
+    /// Whether the member was admitted before this node.
+    is_older: bool,
+}
+
+/// Returns the first free numbered name, if `own` is a default name that an older member has too.
+fn replacement(host_name: &str, own: &str, others: &[OtherMember<'_>]) -> Option<String> {
     let suffix = own.strip_prefix(host_name)?;
-    let is_number = |text: &str| text.parse::<u32>().is_ok();
-    let is_default = suffix.is_empty() || suffix.strip_prefix('-').is_some_and(is_number);
-    if !is_default || !others.contains(&(own, true)) {
+    let is_numbered = suffix.strip_prefix('-').is_some_and(|text| text.parse::<u32>().is_ok());
+    let is_default = suffix.is_empty() || is_numbered;
+    let is_taken = others.iter().any(|other| other.is_older && other.name == own);
+    if !is_default || !is_taken {
         return None;
     }
-    let mut candidates = (2..=others.len() + 2).map(|number| format!("{host_name}-{number}"));
-    candidates.find(|candidate| others.iter().all(|(name, _)| *name != candidate.as_str()))
+
+    // There is one more candidate than there are other members, so one is always free.
+    (2..=others.len() + 2)
+        .map(|number| format!("{host_name}-{number}"))
+        .find(|candidate| others.iter().all(|other| other.name != candidate.as_str()))
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn older(name: &str) -> OtherMember<'_> {
+        OtherMember { name, is_older: true }
+    }
+
+    fn newer(name: &str) -> OtherMember<'_> {
+        OtherMember { name, is_older: false }
+    }
+
     #[test]
     fn later_member_takes_the_first_free_number() {
-        let others = [("pi", true), ("pi-2", true), ("pi-4", false)];
+        let others = [older("pi"), older("pi-2"), newer("pi-4")];
 
         assert_eq!(replacement("pi", "pi", &others).as_deref(), Some("pi-3"));
         assert_eq!(replacement("pi", "pi-2", &others).as_deref(), Some("pi-3"));
@@ -64,9 +89,9 @@ mod tests {
 
     #[test]
     fn earlier_member_and_chosen_name_stay() {
-        assert_eq!(replacement("pi", "pi", &[("pi", false)]), None);
-        assert_eq!(replacement("pi", "pi-attic", &[("pi-attic", true)]), None);
-        assert_eq!(replacement("pi", "attic", &[("attic", true)]), None);
+        assert_eq!(replacement("pi", "pi", &[newer("pi")]), None);
+        assert_eq!(replacement("pi", "pi-attic", &[older("pi-attic")]), None);
+        assert_eq!(replacement("pi", "attic", &[older("attic")]), None);
     }
 
     #[test]

@@ -1,5 +1,9 @@
 //! Hand-over of the agents of a node that keeps running: before a sleep or a stop, or before it
 //! leaves its cluster.
+//!
+//! A hand-over has two steps: `migration` moves the agents that another node can run, and
+//! `graceful_leave` waits until the members know where they are. The command gets its reply after
+//! both steps, or at its deadline. Agents that could not move keep running here.
 
 use std::time::Duration;
 
@@ -38,12 +42,15 @@ impl Node {
         reason: HandOverReason,
         limit: Duration,
     ) -> Option<CommandOutcome> {
-        if self.supervision.is_leaving() || self.present() < 2 {
+        let is_alone = self.present() < 2;
+        if self.supervision.is_leaving() || is_alone {
             return Some(CommandOutcome::Done);
         }
+
         self.finish_hand_over();
         let until = self.now.at + limit;
         self.hand_over = Some(PendingHandOver { ticket, reason, until });
+
         let hand_offs_until = match reason {
             HandOverReason::Shutdown => self.now.at + Migration::LEAVE_TIMEOUT,
             HandOverReason::Sleep | HandOverReason::Departure => until,
@@ -55,6 +62,7 @@ impl Node {
     /// Waits for the members to learn of the agents that have left.
     pub(super) fn on_handed_over(&mut self, now: Now) {
         let Some(PendingHandOver { reason, until, .. }) = self.hand_over else { return };
+
         let until = match reason {
             // The caller waits for the copies, since only the shell sees their progress.
             HandOverReason::Shutdown => now.at + GracefulLeave::TIMEOUT,
@@ -74,8 +82,13 @@ impl Node {
     /// accepts no agents until [`Self::end_hand_over`].
     pub(super) fn finish_hand_over(&mut self) {
         let Some(PendingHandOver { ticket, reason, .. }) = self.hand_over.take() else { return };
-        self.graceful_leave.take_if(|leave| leave.is_for_hand_over());
+
+        // Stop waiting for the members, unless the wait belongs to a leave of the node.
+        if self.graceful_leave.as_ref().is_some_and(GracefulLeave::is_for_hand_over) {
+            self.graceful_leave = None;
+        }
         self.replies.push((ticket, Ok(CommandOutcome::Done)));
+
         if reason == HandOverReason::Departure {
             self.migration.end_hand_over(local_view!(self), &mut self.out);
         }
@@ -90,6 +103,7 @@ impl Node {
 
     /// Accepts agents again after a sleep, or after a cancelled one.
     pub(super) fn end_sleep(&mut self) {
+        // A pending hand-over for another reason than the sleep continues.
         if self.hand_over.is_none_or(|pending| pending.reason == HandOverReason::Sleep) {
             self.end_hand_over();
         }

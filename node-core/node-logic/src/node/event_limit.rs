@@ -1,4 +1,8 @@
 //! Rate limit per minute for frequent events.
+//!
+//! Every node stores every event, so a busy counter or a flapping circuit breaker could flood all
+//! logs. Events beyond the limit are dropped. One event marks the first omission, and another gives
+//! the number of omitted events when the minute has ended.
 
 use covey_types::{
     event::{BreakerTransition, BudgetVerdict, EventKind},
@@ -20,7 +24,8 @@ impl Node {
         for (name, kind) in events {
             let is_manual_reset =
                 matches!(kind, EventKind::BreakerChanged { to: BreakerTransition::Reset, .. });
-            self.record_limited(now, is_manual_reset.then_some(actor), name, kind);
+            let actor = if is_manual_reset { Some(actor) } else { None };
+            self.record_limited(now, actor, name, kind);
         }
     }
 
@@ -32,7 +37,9 @@ impl Node {
         name: Name,
         kind: EventKind,
     ) {
+        // Close a past minute first, so that this event counts towards the current one.
         self.record_omitted(now);
+
         match self.event_budget.count(name) {
             BudgetVerdict::Recorded => self.out.internal_event(InternalEvent::Event(actor, kind)),
             BudgetVerdict::FirstOmitted(name) => {
@@ -51,12 +58,16 @@ impl Node {
 
     /// Returns the due time of [`Self::record_omitted`].
     pub(super) fn omitted_timeout(&self) -> Option<Instant> {
-        self.event_budget
-            .has_omitted_events()
-            .then(|| Instant(self.event_budget.ends_at().div_ceil(1_000)))
+        if !self.event_budget.has_omitted_events() {
+            return None;
+        }
+
+        // Round up to microseconds, so that the minute has ended when the timer fires.
+        Some(Instant(self.event_budget.ends_at().div_ceil(1_000)))
     }
 }
 
+/// Returns the monotonic time in nanoseconds, the unit of the event budget.
 fn nanos(now: Now) -> u64 {
     now.at.0.saturating_mul(1_000)
 }

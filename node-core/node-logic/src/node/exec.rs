@@ -8,8 +8,8 @@ impl Node {
     /// Checks that the user of `member` may run commands in the local instance with the
     /// specification `spec`: that user must be allowed to start the same agent on this node.
     ///
-    /// `spec` is that of the instance, because any operator can replace the shared specification by
-    /// one without secrets.
+    /// `spec` must be the specification with which the instance was started. The shared
+    /// specification is no proof, because any operator can replace it by a version without secrets.
     ///
     /// # Errors
     ///

@@ -1,7 +1,8 @@
 //! Exposure: what the finder or thief of a member's disk gets.
 //!
-//! No node records all copies that a member ever stored, and the records of a member vanish with it.
-//! The lists therefore name all that the member may hold, and mark what it is known to hold.
+//! No node records all copies that a member ever stored, and the records of a member vanish with
+//! it. The lists therefore name everything that the member may hold, and mark what it is known to
+//! hold.
 
 use covey_types::{
     agent::{AgentSpec, Runtime},
@@ -15,7 +16,6 @@ use crate::{
     data_folders::DataStatus,
     node::Node,
     records::{SharedKey, SharedValue},
-    secrets::SecretView,
     supervision::{name_of, owner_of, versions_of},
 };
 
@@ -58,13 +58,20 @@ impl Node {
     /// Returns the exposure of a present or former member; `None` if `node` never was one.
     #[must_use]
     pub fn exposure(&self, node: NodeId) -> Option<Exposure> {
+        // The entry of a former member is deleted, but still has a stamp.
         self.gossip.shared().stamp(&SharedKey::Member(node))?;
-        let name = name_of(&self.gossip, node).map_or_else(|| node.short(), str::to_owned);
-        let was_readable = |secret: &SecretView| {
-            secret.readers.contains(&node) || secret.exposed_to.contains(&name)
+        let name = match name_of(&self.gossip, node) {
+            Some(name) => name.to_owned(),
+            None => node.short(),
         };
-        let secrets = self.secrets().into_iter().filter(was_readable);
-        let secrets = secrets.map(|secret| secret.name).collect();
+
+        let secrets = self
+            .secrets()
+            .into_iter()
+            .filter(|secret| secret.readers.contains(&node) || secret.exposed_to.contains(&name))
+            .map(|secret| secret.name)
+            .collect();
+
         let mut exposure = Exposure {
             name,
             is_removed: self.is_removed(node),
@@ -75,6 +82,14 @@ impl Node {
             agents: Vec::new(),
             admitted: Vec::new(),
         };
+        self.add_agents_and_members(node, &mut exposure);
+        self.add_copies(node, &mut exposure);
+        Some(exposure)
+    }
+
+    /// Adds the agents that have environment variables, the agents that `node` wrote, and the
+    /// members that it admitted.
+    fn add_agents_and_members(&self, node: NodeId, exposure: &mut Exposure) {
         for (key, stamp, value) in self.gossip.shared().entries() {
             match (key, value) {
                 (SharedKey::Spec(agent), SharedValue::Spec(_)) => {
@@ -82,31 +97,36 @@ impl Node {
                     if versions.iter().any(|version| has_variables(&version.spec.runtime)) {
                         exposure.variables.push(agent.clone());
                     }
+
                     // After a failed update, the author of the previous version is the owner.
                     let is_own = stamp.node == node || owner_of(&self.gossip, agent) == Some(node);
-                    exposure.agents.extend(is_own.then(|| agent.clone()));
+                    if is_own {
+                        exposure.agents.push(agent.clone());
+                    }
                 }
-                (SharedKey::Member(member), SharedValue::Member(certificate))
-                    if ![node, self.me].contains(member)
-                        && self.roster.role(*member).is_some()
-                        && certificate.issuers().any(|issuer| issuer == node) =>
-                {
-                    exposure.admitted.push(*member);
+                (SharedKey::Member(member), SharedValue::Member(certificate)) => {
+                    let is_third_node = *member != node && *member != self.me;
+                    let is_member = self.roster.role(*member).is_some();
+                    let is_admitted_by_node = certificate.issuers().any(|issuer| issuer == node);
+                    if is_third_node && is_member && is_admitted_by_node {
+                        exposure.admitted.push(*member);
+                    }
                 }
                 _ => {}
             }
         }
-        self.add_copies(node, &mut exposure);
-        Some(exposure)
     }
 
     /// Returns every stored version of every specification. All members have them on their disks.
     #[must_use]
     pub fn spec_history(&self) -> Vec<AgentSpec> {
-        let versions = self.specs().flat_map(|spec| versions_of(&self.gossip, &spec.name));
-        versions.map(|version| AgentSpec::clone(version.spec)).collect()
+        self.specs()
+            .flat_map(|spec| versions_of(&self.gossip, &spec.name))
+            .map(|version| AgentSpec::clone(version.spec))
+            .collect()
     }
 
+    /// Adds all logs and data folders, and marks those that `node` is known to have.
     fn add_copies(&self, node: NodeId, exposure: &mut Exposure) {
         let mut names = self.data_names();
         for agent in self.agents() {
@@ -115,6 +135,7 @@ impl Node {
             }
             exposure.logs.push(HeldCopy { is_certain: agent.node == Some(node), agent: agent.id });
         }
+
         names.sort_unstable();
         names.dedup();
         for agent in names {
@@ -126,15 +147,28 @@ impl Node {
 
 /// Returns `true` if `node` used the folder last, or took or stores a known snapshot.
 fn holds(status: &DataStatus, node: NodeId) -> bool {
-    let stored = status.newest.iter().chain(&status.earlier);
-    let conflicts = status.conflicts.iter().map(|conflict| (&conflict.snapshot, &conflict.nodes));
-    let mut snapshots = stored.map(|stored| (&stored.snapshot, &stored.nodes)).chain(conflicts);
-    status.holder == Some(node)
-        || snapshots.any(|(snapshot, nodes)| snapshot.node == node || nodes.contains(&node))
+    if status.holder == Some(node) {
+        return true;
+    }
+
+    for stored in status.newest.iter().chain(&status.earlier) {
+        if stored.snapshot.node == node || stored.nodes.contains(&node) {
+            return true;
+        }
+    }
+
+    status
+        .conflicts
+        .iter()
+        .any(|conflict| conflict.snapshot.node == node || conflict.nodes.contains(&node))
 }
 
 fn has_variables(runtime: &Runtime) -> bool {
-    matches!(runtime, Runtime::Program(program) if !program.env.is_empty())
-        || matches!(runtime, Runtime::Project(project)
-            if project.services.values().any(|service| !service.env.is_empty()))
+    match runtime {
+        Runtime::Program(program) => !program.env.is_empty(),
+        Runtime::Project(project) => {
+            project.services.values().any(|service| !service.env.is_empty())
+        }
+        _ => false,
+    }
 }

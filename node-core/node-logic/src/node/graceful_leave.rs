@@ -1,5 +1,5 @@
-//! Graceful leave: waits until every member knows the new nodes of the agents, and until another member
-//! has the last snapshots of their data folders.
+//! Graceful leave: waits until every member knows the new nodes of the agents, and until another
+//! member has the last snapshots of their data folders.
 //!
 //! Gossip may lose the last records of a leaving node, and after its restart no node holds them any
 //! more. A member that missed them would consider the agents lost, and start them from snapshots
@@ -26,6 +26,7 @@ pub(super) struct GracefulLeave {
     ticket: Option<Ticket>,
     /// Number of digest comparisons that are still required with each member.
     pending: BTreeMap<NodeId, u8>,
+    /// Time at which the leave completes even if members are still pending.
     until: Instant,
     /// Time up to which a copy in progress postpones `until`.
     latest: Instant,
@@ -60,8 +61,10 @@ impl Node {
         let view = self.local_view();
         let mut agents = self.data.outgoing_copies(&self.supervision, view);
         agents.retain(|name| {
-            desired_state(&self.gossip, name)
-                .is_some_and(|desired| desired.intent.run && !desired.travels(view))
+            let Some(desired) = desired_state(&self.gossip, name) else { return false };
+            let should_continue = desired.intent.run && !desired.travels(view);
+
+            should_continue
                 && self.has_other_node(name, self.me)
                 && !self.supervision.kept_stacks().contains(name)
         });
@@ -92,16 +95,20 @@ impl Node {
     /// Starts to wait until the members have the last records of this node, or the deadline `until`
     /// has passed.
     pub(super) fn await_sync(&mut self, now: Now, ticket: Option<Ticket>, until: Instant) {
-        let is_present = |node: &NodeId| self.membership.is_present(*node);
-        let peers = self.membership.connected().into_iter().filter(is_present);
-        let mut pending: BTreeMap<NodeId, u8> =
-            peers.map(|node| (node, GracefulLeave::COMPARISONS)).collect();
-        if !self.migration.has_handed_off_agents() && self.supervision.kept_stacks().is_empty() {
-            pending.clear();
+        // The members need the last records only if agents have moved, or stacks keep running.
+        let mut pending = BTreeMap::new();
+        if self.migration.has_handed_off_agents() || !self.supervision.kept_stacks().is_empty() {
+            for node in self.membership.connected() {
+                if self.membership.is_present(node) {
+                    pending.insert(node, GracefulLeave::COMPARISONS);
+                }
+            }
         }
+
         for peer in pending.keys() {
             self.gossip.schedule_sync(now, *peer, self.events.ranges(), &mut self.out);
         }
+
         // The deadline of a hand-over is set by its caller: a sleep cannot be postponed.
         let latest = if ticket.is_some() { now.at + Self::COPY_TIMEOUT } else { until };
         self.graceful_leave = Some(GracefulLeave { ticket, pending, until, latest });
@@ -115,6 +122,7 @@ impl Node {
     pub(super) fn on_leave_synced(&mut self, now: Now, peer: NodeId) {
         let Some(graceful_leave) = &mut self.graceful_leave else { return };
         let Some(remaining_comparisons) = graceful_leave.pending.get_mut(&peer) else { return };
+
         if self.migration.all_targets_published(&self.gossip, &self.membership) {
             *remaining_comparisons -= 1;
         }
@@ -123,12 +131,15 @@ impl Node {
         } else {
             self.gossip.schedule_sync(now, peer, self.events.ranges(), &mut self.out);
         }
+
         self.finish_leave_if_synced(now);
     }
 
     /// Stops waiting for an absent peer.
     pub(super) fn stop_awaiting(&mut self, now: Now, peer: NodeId, liveness: Liveness) {
-        if let (Some(graceful_leave), Liveness::Absent) = (&mut self.graceful_leave, liveness) {
+        if liveness == Liveness::Absent
+            && let Some(graceful_leave) = &mut self.graceful_leave
+        {
             graceful_leave.pending.remove(&peer);
             self.finish_leave_if_synced(now);
         }
@@ -140,6 +151,8 @@ impl Node {
         if self.graceful_leave.is_none() {
             return;
         }
+
+        // A copy that an agent needs in order to continue elsewhere postpones the deadline.
         if !self.awaited_copies().is_empty()
             && let Some(leave) = &mut self.graceful_leave
         {
@@ -147,14 +160,21 @@ impl Node {
         }
 
         let is_backed_up = self.data.is_handed_over(&self.supervision, self.local_view());
-        let is_complete = |leave: &mut GracefulLeave| {
-            leave.pending.is_empty() && is_backed_up || leave.until <= now.at
-        };
-        if let Some(GracefulLeave { ticket, .. }) = self.graceful_leave.take_if(is_complete) {
-            let Some(ticket) = ticket else { return self.finish_hand_over() };
-            self.events.record_waiting(now, &mut self.out);
-            self.membership.leave(&mut self.out);
-            self.replies.push((ticket, Ok(CommandOutcome::Done)));
+        let Some(leave) = &self.graceful_leave else { return };
+        let is_synced = leave.pending.is_empty() && is_backed_up;
+        if !is_synced && now.at < leave.until {
+            return;
+        }
+
+        let ticket = leave.ticket;
+        self.graceful_leave = None;
+        match ticket {
+            Some(ticket) => {
+                self.events.record_waiting(now, &mut self.out);
+                self.membership.leave(&mut self.out);
+                self.replies.push((ticket, Ok(CommandOutcome::Done)));
+            }
+            None => self.finish_hand_over(),
         }
     }
 }

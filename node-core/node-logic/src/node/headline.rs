@@ -1,4 +1,8 @@
 //! Headline and summary of the cluster, which the panel, the tray and the command line show.
+//!
+//! The headline is one line about the health of the agents. The summary tells which computers are
+//! on, and whether all data has a second copy. Both are worded here so that every client shows the
+//! same text.
 
 use std::collections::BTreeSet;
 
@@ -24,8 +28,10 @@ impl Node {
         if problems.iter().any(|problem| problem.kind == ProblemKind::CutOff) {
             return "Only this computer is reachable".to_owned();
         }
+
         let healths: Vec<AgentHealth> = agents.iter().map(|agent| agent.health).collect();
-        health_line(&healths, problems.iter().filter(|problem| !problem.is_notice()).count())
+        let problem_count = problems.iter().filter(|problem| !problem.is_notice()).count();
+        health_line(&healths, problem_count)
     }
 
     /// Returns a sentence about the computers, and sentences about the data if any agent has some.
@@ -35,10 +41,13 @@ impl Node {
         agents: &[AgentView],
         problems: &[ProblemView],
     ) -> String {
-        let folders: Vec<(&str, Protection)> = agents
-            .iter()
-            .filter_map(|agent| Some((agent.id.as_str(), self.protection(agent)?)))
-            .collect();
+        let mut folders = Vec::new();
+        for agent in agents {
+            if let Some(protection) = self.protection(agent) {
+                folders.push((agent.id.as_str(), protection));
+            }
+        }
+
         let mut sentences = exposure_sentences(&folders, nodes.len());
         sentences.extend(unconfirmed_sentence(problems));
         sentences.extend(unprotected_sentence(agents));
@@ -50,15 +59,21 @@ impl Node {
         sentences.join(" ")
     }
 
-    /// Words that all agents are protected. The data of a removed agent is no longer copied.
+    /// Returns the sentence that all data is protected. It names removed agents as exceptions if
+    /// their last snapshot has no second copy, because their data is no longer copied.
     fn all_copied_sentence(&self) -> String {
         const ALL_COPIED: &str = "All data has a snapshot on a second computer";
 
-        let exposed = self.data.names().filter(|name| {
+        let mut names = Vec::new();
+        for name in self.data.names() {
             let lineage = Lineage::of(name, self.local_view());
-            lineage.earlier().any(|tip| lineage.intact_copies(&tip.version).count() < 2)
-        });
-        let names: Vec<&str> = exposed.map(Name::as_str).collect();
+            let lacks_copy =
+                lineage.earlier().any(|tip| lineage.intact_copies(&tip.version).count() < 2);
+            if lacks_copy {
+                names.push(name.as_str());
+            }
+        }
+
         if names.is_empty() {
             format!("{ALL_COPIED}.")
         } else {
@@ -75,7 +90,10 @@ impl Node {
 
     /// Returns the protection of an agent's data folder; `None` if there is nothing to protect.
     fn protection(&self, agent: &AgentView) -> Option<Protection> {
-        self.spec(&agent.id)?.data.as_ref()?;
+        let has_data_folder = self.spec(&agent.id)?.data.is_some();
+        if !has_data_folder {
+            return None;
+        }
         Protection::of(&Lineage::of(&agent.id, self.local_view()))
     }
 }
@@ -90,15 +108,21 @@ fn exposure_sentences(folders: &[(&str, Protection)], computer_count: usize) -> 
         (Protection::CopyAbsent, "The second copy", "is on a computer that isn't reachable"),
         (Protection::Lagging, "The latest changes", "may not be copied yet"),
     ] {
-        let applies = |(_, actual): &&(&str, Protection)| {
-            // A single computer will never catch up.
-            let is_alone = computer_count == 1 && *actual == Protection::Lagging;
-            protection == if is_alone { Protection::OneComputer } else { *actual }
-        };
-        let names: Vec<&str> = folders.iter().filter(applies).map(|(name, _)| *name).collect();
+        let mut names = Vec::new();
+        for &(name, actual) in folders {
+            // Without a second computer, a copy that lags will never catch up.
+            let shown = match actual {
+                Protection::Lagging if computer_count == 1 => Protection::OneComputer,
+                other => other,
+            };
+            if shown == protection {
+                names.push(name);
+            }
+        }
+
         if !names.is_empty() {
-            sentences
-                .push(format!("{subject} of {} {predicate}.", list_or_count(&names, "agents")));
+            let agents = list_or_count(&names, "agents");
+            sentences.push(format!("{subject} of {agents} {predicate}."));
         }
     }
     sentences
@@ -106,18 +130,28 @@ fn exposure_sentences(folders: &[(&str, Protection)], computer_count: usize) -> 
 
 /// Names the agents of which an absent computer may have later data; `None` if there are none.
 fn unconfirmed_sentence(problems: &[ProblemView]) -> Option<String> {
-    let notices = problems.iter().filter(|problem| problem.kind == ProblemKind::DataUnconfirmed);
-    let names: Vec<&str> =
-        notices.filter_map(|notice| Some(notice.subject.agent()?.as_str())).collect();
-    (!names.is_empty())
-        .then(|| format!("The data of {} may be out of date.", list_or_count(&names, "agents")))
+    let mut names = Vec::new();
+    for problem in problems {
+        if problem.kind == ProblemKind::DataUnconfirmed
+            && let Some(agent) = problem.subject.agent()
+        {
+            names.push(agent.as_str());
+        }
+    }
+    if names.is_empty() {
+        return None;
+    }
+
+    Some(format!("The data of {} may be out of date.", list_or_count(&names, "agents")))
 }
 
-/// Names the places that have no snapshots, and their agents; `None` if there are none.
+/// Names the storage that agents use but snapshots do not cover, and the agents that use it;
+/// `None` if there is no such storage.
 fn unprotected_sentence(agents: &[AgentView]) -> Option<String> {
-    let (mut names, mut places) = (BTreeSet::new(), BTreeSet::new());
+    let mut names = BTreeSet::new();
+    let mut places = BTreeSet::new();
     for agent in agents {
-        // A photo library is data to its owner, also if a stack only reads it.
+        // Read-only mounts count too: a photo library matters even if a stack only reads it.
         let mut unprotected = agent.unprotected.clone();
         if let Runtime::Project(project) = &agent.runtime {
             unprotected.extend(project.places_without_snapshots(|mount| mount.is_read_only));
@@ -137,7 +171,7 @@ fn unprotected_sentence(agents: &[AgentView]) -> Option<String> {
     Some(format!("Covey takes no snapshots of {places}, used by {names}."))
 }
 
-/// Words the health of the agents. The line never reports only good news while a problem is open.
+/// Describes the health of the agents. The line never has only good news while a problem is open.
 fn health_line(healths: &[AgentHealth], problem_count: usize) -> String {
     let count = |health: AgentHealth| healths.iter().filter(|each| **each == health).count();
     let total = healths.len() - count(AgentHealth::Stopped);
@@ -146,6 +180,7 @@ fn health_line(healths: &[AgentHealth], problem_count: usize) -> String {
         1 => "1 problem is open".to_owned(),
         _ => format!("{problem_count} problems are open"),
     };
+
     match (total, healthy, problem_count) {
         (0, _, 0) => "No agents run".to_owned(),
         (0, _, _) => open_problems,
@@ -161,15 +196,18 @@ fn health_line(healths: &[AgentHealth], problem_count: usize) -> String {
     }
 }
 
+/// Counts the computers that are on, and names the others with their state.
 fn computers_sentence(nodes: &[NodeView]) -> String {
-    let names_in = |states: &[NodeState]| -> Vec<&str> {
-        let matching = nodes.iter().filter(|node| states.contains(&node.state));
-        matching.map(|node| node.name.as_str()).collect()
-    };
-    let mut parts = vec![match names_in(&[NodeState::Alive, NodeState::Resuming]).len() {
+    let on_count = nodes
+        .iter()
+        .filter(|node| matches!(node.state, NodeState::Alive | NodeState::Resuming))
+        .count();
+    let first_part = match on_count {
         1 => "1 computer is on".to_owned(),
         count => format!("{count} computers are on"),
-    }];
+    };
+
+    let mut parts = vec![first_part];
     for (state, singular, plural) in [
         (NodeState::Suspect, "is slow to answer", "are slow to answer"),
         (NodeState::Down, "is unreachable", "are unreachable"),
@@ -177,12 +215,17 @@ fn computers_sentence(nodes: &[NodeView]) -> String {
         (NodeState::Left, "is off", "are off"),
         (NodeState::Unseen, "has not answered yet", "have not answered yet"),
     ] {
-        let names = names_in(&[state]);
+        let names: Vec<&str> = nodes
+            .iter()
+            .filter(|node| node.state == state)
+            .map(|node| node.name.as_str())
+            .collect();
         if !names.is_empty() {
             let verb = if names.len() == 1 { singular } else { plural };
             parts.push(format!("{} {verb}", list_or_count(&names, "computers")));
         }
     }
+
     format!("{}.", parts.join(", "))
 }
 

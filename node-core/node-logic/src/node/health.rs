@@ -1,4 +1,7 @@
-//! Health of an agent. The list of problems reads the same [`crash_state`], so the two agree.
+//! Health of an agent, as people see it: healthy, starting, unhealthy, waiting or stopped.
+//!
+//! The phase of an instance is not enough, because an agent in a crash loop also runs for moments.
+//! The list of problems reads the same [`crash_state`], so the two agree.
 
 use std::time::Duration;
 
@@ -48,23 +51,30 @@ pub(super) fn crash_state(status: &AgentStatus, now: Wall) -> Option<CrashState>
         | AgentPhase::Stopping
         | AgentPhase::Finished => false,
     };
-    if is_unstable && has_failed_check(status) {
+    if !is_unstable {
+        return None;
+    }
+
+    if has_failed_check(status) {
         return Some(CrashState::FailedCheck);
     }
     let is_looping = status.exit_times.len() >= 2 && status.restarts >= CRASH_LOOP_RESTARTS;
-    (is_unstable && is_looping).then_some(CrashState::Looping)
+    if is_looping { Some(CrashState::Looping) } else { None }
 }
 
 /// Returns the lasting fault of a service of a running project. During a start, a service may crash
 /// until its database is ready, so only the start timeout counts.
 pub(super) fn service_fault(status: &AgentStatus) -> Option<&str> {
-    status.service_fault.as_deref().filter(|_| status.phase == AgentPhase::Running)
+    if status.phase != AgentPhase::Running {
+        return None;
+    }
+    status.service_fault.as_deref()
 }
 
 /// Returns `true` if the latest exit followed a failed health check.
 pub(super) fn has_failed_check(status: &AgentStatus) -> bool {
-    let exit = status.last_exit.as_ref();
-    exit.is_some_and(|exit| matches!(exit.reason, ExitReason::Unhealthy { .. }))
+    let Some(exit) = &status.last_exit else { return false };
+    matches!(exit.reason, ExitReason::Unhealthy { .. })
 }
 
 impl Node {
@@ -77,7 +87,6 @@ impl Node {
         hold_reasons: &[HoldReason],
         failure: Option<&AgentExit>,
     ) -> (AgentHealth, Option<String>) {
-        let noted = |health: AgentHealth, note: &str| (health, Some(note.to_owned()));
         let holder = inputs.holder(&desired.name);
         if holder.is_some_and(|(_, status)| status.phase == AgentPhase::Finished) {
             return noted(AgentHealth::Stopped, "finished");
@@ -85,19 +94,11 @@ impl Node {
         if !desired.intent.run {
             return (AgentHealth::Stopped, None);
         }
+
         let Some((node, status)) = holder else {
-            return match failure {
-                _ if self.is_away() => noted(AgentHealth::Waiting, "out of reach"),
-                Some(_) if self.unset_secret(desired).is_some() => {
-                    noted(AgentHealth::Unhealthy, "needs a secret")
-                }
-                Some(_) => noted(AgentHealth::Unhealthy, "cannot start"),
-                None if matches!(hold_reasons, [HoldReason::Starts(_)]) => {
-                    (AgentHealth::Starting, None)
-                }
-                None => noted(AgentHealth::Waiting, "waits to start"),
-            };
+            return self.unhosted_health(desired, hold_reasons, failure);
         };
+
         if crash_state(status, self.now.wall).is_some() {
             return (AgentHealth::Unhealthy, Some(crash_note(status)));
         }
@@ -112,6 +113,7 @@ impl Node {
         if service_fault(status).is_some() {
             return noted(AgentHealth::Unhealthy, "has a failing service");
         }
+
         if matches!(status.phase, AgentPhase::Running | AgentPhase::Migrating) {
             (AgentHealth::Healthy, None)
         } else {
@@ -119,21 +121,54 @@ impl Node {
         }
     }
 
+    /// Returns the health of an agent that should run, but that no present node reports.
+    fn unhosted_health(
+        &self,
+        desired: &DesiredState<'_>,
+        hold_reasons: &[HoldReason],
+        failure: Option<&AgentExit>,
+    ) -> (AgentHealth, Option<String>) {
+        // A computer that is away from home cannot tell whether the agent runs there.
+        if self.is_away() {
+            return noted(AgentHealth::Waiting, "out of reach");
+        }
+
+        if failure.is_some() {
+            let lacks_secret = self.unset_secret(desired).is_some();
+            let note = if lacks_secret { "needs a secret" } else { "cannot start" };
+            return noted(AgentHealth::Unhealthy, note);
+        }
+
+        match hold_reasons {
+            [HoldReason::Starts(_)] => (AgentHealth::Starting, None),
+            _ => noted(AgentHealth::Waiting, "waits to start"),
+        }
+    }
+
     /// Returns the first secret of an agent that no user has set.
     pub(super) fn unset_secret<'a>(&self, desired: &DesiredState<'a>) -> Option<&'a SecretName> {
-        let is_set = |name: &SecretName| {
+        desired.spec.secrets.iter().find(|&name| {
             let value = self.gossip.shared().get(&SharedKey::Secret(name.clone()));
-            matches!(value, Some(SharedValue::Secret(_)))
-        };
-        desired.spec.secrets.iter().find(|name| !is_set(name))
+            !matches!(value, Some(SharedValue::Secret(_)))
+        })
     }
 }
 
+fn noted(health: AgentHealth, note: &str) -> (AgentHealth, Option<String>) {
+    (health, Some(note.to_owned()))
+}
+
 fn crash_note(status: &AgentStatus) -> String {
-    // The exit that parks an agent has not led to a restart yet.
-    let crashes = status.restarts.saturating_add(u32::from(status.phase == AgentPhase::Failed));
+    if has_failed_check(status) {
+        return "fails its health check".to_owned();
+    }
+
+    // The last crash of a failed agent led to no restart, so `restarts` does not count it.
+    let crashes = match status.phase {
+        AgentPhase::Failed => status.restarts.saturating_add(1),
+        _ => status.restarts,
+    };
     match crashes {
-        _ if has_failed_check(status) => "fails its health check".to_owned(),
         0 | 1 => "crashed".to_owned(),
         _ => format!("crashed {crashes} times"),
     }

@@ -11,7 +11,7 @@ use crate::{
     node::{NetworkView, Node},
     outbox::{CommandError, Effect, StoreRecord},
     problems::{ProblemKind, ProblemView, Remedy},
-    records::{Profile, Whereabouts},
+    records::Whereabouts,
     supervision::{desired_state, summary_of},
 };
 
@@ -29,7 +29,18 @@ impl Whereabouts {
     const MAX_HOMES: usize = 16;
 
     fn is_home(&self, network: &NetworkId) -> bool {
-        self.homes.iter().flatten().any(|home| home == network)
+        self.homes.as_ref().is_some_and(|homes| homes.contains(network))
+    }
+
+    fn are_all_homes(&self, networks: &[NetworkId]) -> bool {
+        networks.iter().all(|network| self.is_home(network))
+    }
+
+    /// Whether `network` equals a home network except that it has no router. An address is assigned
+    /// a moment before the route to the router, so a home network may briefly look like this.
+    fn may_be_home(&self, network: &NetworkId) -> bool {
+        let Some(homes) = &self.homes else { return false };
+        homes.iter().any(|home| NetworkId { router: None, ..*home } == *network)
     }
 
     fn add_homes(&mut self, networks: &[NetworkId]) {
@@ -37,21 +48,16 @@ impl Whereabouts {
             let homes = self.homes.get_or_insert_default();
             if !homes.contains(network) {
                 homes.push(*network);
-                homes.drain(..homes.len().saturating_sub(Self::MAX_HOMES));
+                let excess = homes.len().saturating_sub(Self::MAX_HOMES);
+                homes.drain(..excess);
             }
         }
     }
 
     fn locate(&self, networks: &[NetworkId]) -> Location {
-        // An address is assigned a moment before the route to the router, so a home network may
-        // briefly appear without its router.
-        let may_be_home = |network: &NetworkId| {
-            let mut homes = self.homes.iter().flatten();
-            homes.any(|home| NetworkId { router: None, ..*home } == *network)
-        };
         if networks.iter().any(|network| self.is_home(network)) {
             Location::Home
-        } else if networks.iter().all(may_be_home) {
+        } else if networks.iter().all(|network| self.may_be_home(network)) {
             Location::Unknown
         } else {
             Location::Foreign
@@ -81,24 +87,28 @@ impl Node {
     /// Networks that are reported between the announcement of a sleep and the sleep itself are
     /// ignored, because they would be outdated at the resume.
     pub(super) fn on_networks(&mut self, networks: Vec<NetworkId>) {
-        if networks == self.networks || self.membership.is_asleep() && !networks.is_empty() {
+        let is_outdated = self.membership.is_asleep() && !networks.is_empty();
+        if is_outdated || networks == self.networks {
             return;
         }
         self.networks = networks;
+
         let shared_networks = self.networks_shared_with(self.roster.iter().map(|(node, _)| node));
         self.relocate(|whereabouts, networks| {
+            // The first networks that a node sees are those in which it was created or paired.
             let is_first = whereabouts.homes.is_none();
             whereabouts.add_homes(if is_first { networks } else { &shared_networks });
         });
     }
 
-    /// Adopts the networks as home in which this node meets `member`.
+    /// Makes the networks in which this node meets `member` home networks.
     pub(super) fn on_member_seen(&mut self, member: NodeId) {
-        if self.networks.iter().all(|network| self.profile.whereabouts.is_home(network)) {
+        if self.profile.whereabouts.are_all_homes(&self.networks) {
             return;
         }
+
         let shared_networks = self.networks_shared_with([member]);
-        if !shared_networks.iter().all(|network| self.profile.whereabouts.is_home(network)) {
+        if !self.profile.whereabouts.are_all_homes(&shared_networks) {
             self.relocate(|whereabouts, _| whereabouts.add_homes(&shared_networks));
         }
     }
@@ -109,20 +119,29 @@ impl Node {
     /// A member behind a tunnel does not count even in the same subnet, because it reports another
     /// router.
     fn networks_shared_with(&self, members: impl IntoIterator<Item = NodeId>) -> Vec<NetworkId> {
-        let is_present_peer = |node: &NodeId| *node != self.me && self.membership.is_present(*node);
-        let summaries = members
-            .into_iter()
-            .filter(is_present_peer)
-            .filter_map(|node| summary_of(&self.gossip, node));
-        summaries
-            .filter(|summary| !(summary.portable && self.is_portable()))
-            .flat_map(|summary| summary.networks.iter().copied())
-            .filter(|network| self.networks.contains(network))
-            .collect()
+        let mut shared_networks = Vec::new();
+        for node in members {
+            if node == self.me || !self.membership.is_present(node) {
+                continue;
+            }
+            let Some(summary) = summary_of(&self.gossip, node) else { continue };
+
+            // Two portable computers can meet anywhere.
+            if summary.portable && self.is_portable() {
+                continue;
+            }
+
+            for network in &summary.networks {
+                if self.networks.contains(network) {
+                    shared_networks.push(*network);
+                }
+            }
+        }
+        shared_networks
     }
 
-    /// Makes the current networks the only home networks. Those of the former cluster no longer
-    /// count.
+    /// Makes the current networks the only home networks, because the homes of the former cluster
+    /// no longer count.
     pub(super) fn reset_homes(&mut self) {
         self.relocate(|whereabouts, networks| {
             whereabouts.homes = None;
@@ -144,9 +163,13 @@ impl Node {
             self.add_homes();
             return Ok(());
         }
-        if !self.networks_shared_with(self.roster.iter().map(|(node, _)| node)).is_empty() {
+
+        // A network that is shared with a member would become a home again by itself.
+        let shared_networks = self.networks_shared_with(self.roster.iter().map(|(node, _)| node));
+        if !shared_networks.is_empty() {
             return Err(CommandError::SharedNetwork);
         }
+
         self.relocate(|whereabouts, networks| {
             whereabouts.homes.get_or_insert_default().retain(|home| !networks.contains(home));
         });
@@ -163,21 +186,26 @@ impl Node {
     pub(super) fn relocate(&mut self, change: impl FnOnce(&mut Whereabouts, &[NetworkId])) {
         let old_whereabouts = self.profile.whereabouts.clone();
         change(&mut self.profile.whereabouts, &self.networks);
-        self.profile.whereabouts.away_since = match self.location() {
-            _ if !self.is_portable() => None,
+
+        // A fixed computer is never away, whichever network it is in.
+        let location = if self.is_portable() { self.location() } else { Location::Home };
+        self.profile.whereabouts.away_since = match location {
             Location::Home => None,
             Location::Foreign => {
                 old_whereabouts.away_since.or_else(|| Some(self.out.stamp(self.now)))
             }
             Location::Unknown => old_whereabouts.away_since,
         };
-        let Profile { whereabouts, .. } = &self.profile;
+
+        let whereabouts = &self.profile.whereabouts;
         if *whereabouts != old_whereabouts {
             self.out.record(StoreRecord::Profile(self.profile.clone()));
         }
+
         if whereabouts.away_since != old_whereabouts.away_since {
             self.supervision.schedule_all_evaluations(&self.gossip);
         }
+
         let homes = self.networks.iter().copied().filter(|network| whereabouts.is_home(network));
         self.out.effect(Effect::AdmitNetworks(homes.collect()));
         self.publish_summary();
@@ -190,19 +218,27 @@ impl Node {
     /// Returns the current network of this machine, preferring a home network; `None` without a
     /// network.
     pub(super) fn network_view(&self) -> Option<NetworkView> {
-        let is_home = |network: &&NetworkId| self.profile.whereabouts.is_home(network);
-        let home = self.networks.iter().find(is_home);
+        let home = self.networks.iter().find(|network| self.profile.whereabouts.is_home(network));
         let network = home.or(self.networks.first())?;
         Some(NetworkView { name: network.to_string(), home: home.is_some() })
     }
 
     /// Returns the problem of a fixed computer whose agents are closed to an unknown network.
     pub(super) fn network_problem(&self) -> Option<ProblemView> {
-        let network = self.network_view().filter(|network| !network.home && !self.is_away())?;
-        let local_agents = self.gossip.agents_of(self.me);
-        let mut local_agents =
-            local_agents.filter_map(|(name, _)| desired_state(&self.gossip, name));
-        local_agents.find(|desired| Port::is_any_on_lan(&desired.spec.ports))?;
+        let network = self.network_view()?;
+        if network.home || self.is_away() {
+            return None;
+        }
+
+        let serves_lan = self
+            .gossip
+            .agents_of(self.me)
+            .filter_map(|(name, _)| desired_state(&self.gossip, name))
+            .any(|desired| Port::is_any_on_lan(&desired.spec.ports));
+        if !serves_lan {
+            return None;
+        }
+
         let text = "Unknown network: agents are closed to its devices";
         let detail = format!(
             "If {} is your home, for example with a new router, mark it as home.",

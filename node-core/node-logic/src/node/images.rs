@@ -1,8 +1,8 @@
-//! Images of projects: the nodes that need them, newer ones, and the way back after an update.
+//! Container images of projects: which nodes need them, their updates, and rollbacks.
 //!
-//! Each node that runs a project, or would take it over, publishes an
-//! [`ImageReport`](crate::records::ImageReport). All else is derived from these reports and from the
-//! versions of the specification.
+//! A *project* is an agent that consists of containers. Each node that runs a project, or would
+//! take it over, publishes an [`ImageReport`](crate::records::ImageReport). Everything else is
+//! derived from these reports and from the versions of the specification.
 
 mod standby;
 mod updates;

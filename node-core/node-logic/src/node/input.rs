@@ -1,4 +1,9 @@
 //! Inputs of a node.
+//!
+//! The node does no I/O. The shell around it (`covey-node`) turns everything that happens into an
+//! [`Input`]. Many inputs answer an earlier effect, and carry its ticket. The *fabric* is the
+//! network of the members, the *lobby* is the open network through which nodes join, and the *host*
+//! is the part of the shell that runs agents.
 
 use std::{collections::BTreeSet, net::IpAddr, sync::Arc};
 
@@ -150,8 +155,8 @@ pub enum Input {
     Uplink(Uplink),
     /// The operating system reported the end of a sleep, or that it was cancelled.
     Resumed,
-    /// Current local networks of this machine, without those whose router is not known yet; repeated
-    /// at every sample.
+    /// Current local networks of this machine, except networks whose router is not known yet;
+    /// repeated at every sample.
     Networks(Vec<NetworkId>),
     /// Load sample of this machine.
     Sampled(MachineLoad),
@@ -180,11 +185,11 @@ pub enum Input {
     },
     /// LAN addresses of this machine, at least one; repeated on change.
     LanAddresses(Vec<LanAddress>),
-    /// Those of [`Node::requirements`](crate::Node::requirements) that this machine does not meet;
+    /// The [`Node::requirements`](crate::Node::requirements) that this machine does not meet;
     /// reported on change.
     Unmet(UnmetRequirements),
-    /// Finding about those of [`Node::watched_images`](crate::Node::watched_images) that belong to
-    /// the specification `name`.
+    /// Finding about the [`Node::watched_images`](crate::Node::watched_images) that belong to the
+    /// specification `name`.
     Images { name: Name, finding: ImageFinding },
     /// Health of the services of a project on this node; reported with every sample.
     ProjectHealth { name: Name, epoch: Epoch, health: ProjectHealth },

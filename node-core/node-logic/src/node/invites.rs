@@ -1,4 +1,7 @@
 //! Invites as shared values.
+//!
+//! An invite admits a node that knows its secret. Invites spread by gossip, so that every admin
+//! knows them. This module writes them, and passes them to the pairing service.
 
 use std::sync::Arc;
 
@@ -10,8 +13,8 @@ use crate::{
 };
 
 impl Node {
-    /// Passes the invites to pairing, without those of nodes that are no longer admins: the user of
-    /// such a node may still know the secret.
+    /// Passes the invites to pairing. An invite whose creator is no longer an admin is left out,
+    /// because the user of that node may still know the secret.
     pub(super) fn update_invites(&mut self, now: Now) {
         let mut invites = self.stored_invites();
         invites.retain(|(_, invite)| self.roster.role(invite.creator) == Some(Role::Admin));
@@ -20,7 +23,10 @@ impl Node {
 
     /// Writes an invite, or deletes it if `invite` is `None`.
     pub(super) fn share_invite(&mut self, now: Now, id: InviteId, invite: Option<InviteRecord>) {
-        let value = invite.map(Arc::new).map_or(SharedValue::Deleted, SharedValue::Invite);
+        let value = match invite {
+            Some(invite) => SharedValue::Invite(Arc::new(invite)),
+            None => SharedValue::Deleted,
+        };
         self.gossip.share(now, SharedKey::Invite(id), value, &mut self.out);
     }
 
@@ -32,12 +38,15 @@ impl Node {
     }
 
     fn stored_invites(&self) -> Vec<(InviteId, InviteRecord)> {
-        let keys =
-            SharedKey::Invite(InviteId([0; 16]))..=SharedKey::Invite(InviteId([u8::MAX; 16]));
-        let invites = self.gossip.shared().range(keys).filter_map(|entry| match entry {
-            (SharedKey::Invite(id), SharedValue::Invite(invite)) => Some((*id, **invite)),
-            _ => None,
-        });
-        invites.collect()
+        let first = SharedKey::Invite(InviteId([0; 16]));
+        let last = SharedKey::Invite(InviteId([u8::MAX; 16]));
+
+        let mut invites = Vec::new();
+        for entry in self.gossip.shared().range(first..=last) {
+            if let (SharedKey::Invite(id), SharedValue::Invite(invite)) = entry {
+                invites.push((*id, **invite));
+            }
+        }
+        invites
     }
 }

@@ -1,4 +1,8 @@
 //! Change of the cluster: transfer and archiving of this node's state.
+//!
+//! A node is always in exactly one cluster, so leaving a cluster means founding a new one and
+//! joining that. The state of the previous cluster is archived. Only the agents and secrets of the
+//! node's own user are copied over, and they never replace anything that the new cluster has.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -8,7 +12,7 @@ use covey_types::{
     event::EventKind,
     hlc::Stamp,
     ids::{Name, Ticket},
-    time::{Now, Wall},
+    time::{Instant, Now, Wall},
 };
 use ed25519_dalek::SigningKey;
 
@@ -21,9 +25,24 @@ use crate::{
     supervision::{intent_of, owner_of, spec_of},
 };
 
-/// Agents transferred from the previous cluster, with intent and specification; kept until this
-/// node has synchronized with the new cluster.
-pub(super) type ImportedAgents = BTreeMap<Name, (Arc<Intent>, Arc<AgentSpec>)>;
+/// Agents transferred from the previous cluster; kept until this node has synchronized with the new
+/// cluster.
+pub(super) type ImportedAgents = BTreeMap<Name, ImportedAgent>;
+
+/// Agent that this node takes along into another cluster.
+pub(super) struct ImportedAgent {
+    intent: Arc<Intent>,
+    spec: Arc<AgentSpec>,
+}
+
+/// Departure that this node has announced to its cluster, but not carried out yet.
+pub(super) struct PendingDeparture {
+    /// Commands that requested the departure, and are answered after it.
+    tickets: Vec<Ticket>,
+    /// Time at which this node founds its new cluster.
+    pub(super) due: Instant,
+    own_agents: OwnAgents,
+}
 
 /// Fate of the agents and secrets of this node's user, when the node changes its cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,18 +59,19 @@ impl Node {
     pub fn exported_state(&self) -> ExportedState {
         let (agents, foreign_agents) = self.split_agents();
         let other_members = self.roster.iter().filter(|(node, _)| *node != self.me).count();
+
         ExportedState {
             cluster: self.cluster(),
             cluster_name: self.cluster_name(),
             founded: self.profile.founded,
             others: u32::try_from(other_members).unwrap_or(u32::MAX),
-            agents: agents.into_values().map(|(_, spec)| spec).collect(),
+            agents: agents.into_values().map(|agent| agent.spec).collect(),
             foreign_agents,
             counters: self.crdt_counters().collect(),
             variables: self.crdt_variables(CrdtScope::Global, usize::MAX),
             locals: self.crdt.locals().map(|(name, _)| name.clone()).collect(),
             events: self.events.ranges().get(&self.me).map_or(0, |range| range.count()),
-            secrets: self.own_secrets().into_iter().map(|(name, ..)| name).collect(),
+            secrets: self.own_secrets().into_iter().map(|secret| secret.name).collect(),
         }
     }
 
@@ -59,49 +79,57 @@ impl Node {
     /// members that miss the message receive it from others.
     const DEPARTURE_DELAY: Duration = Duration::from_millis(500);
 
-    /// Ends the membership of this node, which founds a new cluster after [`Self::DEPARTURE_DELAY`].
+    /// Ends the membership of this node, which founds a new cluster after `DEPARTURE_DELAY`.
+    ///
+    /// Returns `None` if the command is answered later, once the node has left.
     pub(super) fn begin_leaving_cluster(
         &mut self,
         now: Now,
         ticket: Ticket,
         own_agents: OwnAgents,
     ) -> Option<CommandOutcome> {
-        if let Some((tickets, ..)) = &mut self.departure {
-            tickets.push(ticket);
+        if let Some(departure) = &mut self.departure {
+            departure.tickets.push(ticket);
             return None;
         }
-        // A node that has learned of its revocation is not in its own roster.
+
+        // A node without other members has nothing to leave. Counting the members would not do,
+        // because a node that has learned of its revocation is not in its own roster.
         if self.roster.iter().all(|(node, _)| node == self.me) {
             return Some(CommandOutcome::Done);
         }
+
         self.write_departure(now, own_agents);
-        self.departure = Some((vec![ticket], now.at + Self::DEPARTURE_DELAY, own_agents));
+        let due = now.at + Self::DEPARTURE_DELAY;
+        self.departure = Some(PendingDeparture { tickets: vec![ticket], due, own_agents });
         None
     }
 
     /// Completes a departure that the end of the last process interrupted.
     pub(super) fn resume_departure(&mut self, now: Now) {
-        if let Some(SharedValue::Left(departure)) = self.gossip.shared().get(&self.departure_key())
-        {
-            let own_agents = if departure.is_retirement {
-                OwnAgents::LeftBehind
-            } else {
-                OwnAgents::Transferred
-            };
-            self.departure = Some((Vec::new(), now.at + Self::DEPARTURE_DELAY, own_agents));
-        }
+        let key = self.departure_key();
+        let Some(SharedValue::Left(departure)) = self.gossip.shared().get(&key) else { return };
+
+        let own_agents =
+            if departure.is_retirement { OwnAgents::LeftBehind } else { OwnAgents::Transferred };
+        let due = now.at + Self::DEPARTURE_DELAY;
+        self.departure = Some(PendingDeparture { tickets: Vec::new(), due, own_agents });
     }
 
+    /// Founds a new cluster once the announced departure has had time to spread.
     pub(super) fn leave_cluster_if_due(&mut self, now: Now) {
-        let Some((tickets, _, own_agents)) = self.departure.take_if(|(_, at, _)| *at <= now.at)
-        else {
+        let Some(departure) = self.departure.take_if(|departure| departure.due <= now.at) else {
             return;
         };
-        let key = SigningKey::from_bytes(&self.out.seed());
+
+        let cluster_key = SigningKey::from_bytes(&self.out.seed());
         let name = default_names::cluster_name(&self.profile.name);
-        let certificate = Certificate::for_founder(&key, self.me, now.wall);
-        self.join_cluster(now, certificate, name, now.wall, own_agents);
-        self.replies.extend(tickets.into_iter().map(|ticket| (ticket, Ok(CommandOutcome::Done))));
+        let certificate = Certificate::for_founder(&cluster_key, self.me, now.wall);
+        self.join_cluster(now, certificate, name, now.wall, departure.own_agents);
+
+        for ticket in departure.tickets {
+            self.replies.push((ticket, Ok(CommandOutcome::Done)));
+        }
     }
 
     /// Joins a different cluster: archives the state of the previous cluster, and transfers the
@@ -114,21 +142,29 @@ impl Node {
         founded: Wall,
         own_agents: OwnAgents,
     ) {
+        // Whatever this node keeps must be read before the old state is reset.
         let state = self.exported_state();
         let may_start_agents = own_agents == OwnAgents::Transferred
             && certificate.role().is_some_and(|role| role >= Role::Operator);
-        self.imported =
-            if may_start_agents { self.split_agents().0 } else { ImportedAgents::new() };
-        let secrets = if may_start_agents { self.own_secrets() } else { Vec::new() };
-        let agents = u32::try_from(self.imported.len()).unwrap_or(u32::MAX);
-        let from = state.cluster_name.clone();
+        let secrets = if may_start_agents {
+            let (agents, _) = self.split_agents();
+            self.imported = agents;
+            self.own_secrets()
+        } else {
+            self.imported.clear();
+            Vec::new()
+        };
+
         if own_agents == OwnAgents::LeftBehind {
             self.out.event(EventKind::MemberRevoked { node: self.me });
         } else if !state.is_empty() {
             // A newly started node has no previous cluster to report.
-            self.out.event(EventKind::ClusterEntered { from, agents });
+            let agents = u32::try_from(self.imported.len()).unwrap_or(u32::MAX);
+            self.out.event(EventKind::ClusterEntered { from: state.cluster_name.clone(), agents });
         }
         self.out.effect(Effect::Archive(Box::new(state)));
+
+        // Switch to the new cluster, with an empty state.
         self.profile.certificate = certificate;
         self.profile.cluster_name = cluster_name;
         self.profile.founded = founded;
@@ -137,23 +173,28 @@ impl Node {
         self.crdt.reset_for_new_cluster();
         self.gossip.reset_for_new_cluster(&mut self.out);
         self.out.record(StoreRecord::Profile(self.profile.clone()));
+
+        // Fill in what this node brings along.
         self.share_own_certificate(now);
         self.import_agents(now);
         self.import_secrets(now, &secrets);
+
         self.on_roster(now);
         self.supervision.suspend_placements(now);
         self.supervision.schedule_all_evaluations(&self.gossip);
         self.registry.apply_all_backends(&self.gossip, &mut self.out);
     }
 
-    /// Writes the transferred agents to the new cluster with a stamp by which existing agents of
-    /// the same name win, also those that this node transferred when it joined before.
+    /// Writes the transferred agents to the new cluster.
+    ///
+    /// Their stamp loses to every existing agent of the same name, even to an agent that this node
+    /// transferred when it joined before.
     fn import_agents(&mut self, now: Now) {
         let stamp = Stamp::yielding(self.me, now.wall);
-        for (key, value) in
-            self.imported.iter().flat_map(|(name, agent)| shared_entries(name, agent))
-        {
-            self.gossip.adopt(now, key, stamp, value, &mut self.out);
+        for (name, agent) in &self.imported {
+            for (key, value) in shared_entries(name, agent) {
+                self.gossip.adopt(now, key, stamp, value, &mut self.out);
+            }
         }
     }
 
@@ -164,26 +205,28 @@ impl Node {
     /// stamp.
     pub(super) fn on_imported_agent(&mut self, now: Now, key: &SharedKey) {
         let (SharedKey::Spec(name) | SharedKey::Intent(name)) = key else { return };
-        let Some((intent, spec)) = self.imported.get(name) else { return };
+        let Some(agent) = self.imported.get(name) else { return };
+
         let shared = self.gossip.shared();
         let cluster_spec = shared.get(&SharedKey::Spec(name.clone()));
         let cluster_intent = shared.get(&SharedKey::Intent(name.clone()));
+
         match (cluster_spec, cluster_intent) {
-            (Some(SharedValue::Spec(cluster_spec)), Some(_)) if cluster_spec == spec => return,
+            (Some(SharedValue::Spec(spec)), Some(_)) if *spec == agent.spec => {}
             (Some(_), Some(_)) => {
-                // The instances here would otherwise compete with those of the cluster's agent.
-                for instance in spec.instances() {
+                // The local instances would otherwise compete with the cluster's agent.
+                for instance in agent.spec.instances() {
                     self.out.internal_event(InternalEvent::AgentReleased(instance));
                 }
-                let name = name.clone();
-                self.imported.remove(&name);
-                self.out.event(EventKind::AgentConflicted { name });
-                return;
+
+                self.imported.remove(name);
+                self.out.event(EventKind::AgentConflicted { name: name.clone() });
             }
-            (None, _) | (_, None) => {}
-        }
-        for (key, value) in shared_entries(name, &(Arc::clone(intent), Arc::clone(spec))) {
-            self.gossip.share(now, key, value, &mut self.out);
+            (None, _) | (_, None) => {
+                for (key, value) in shared_entries(name, agent) {
+                    self.gossip.share(now, key, value, &mut self.out);
+                }
+            }
         }
     }
 
@@ -191,26 +234,28 @@ impl Node {
     fn split_agents(&self) -> (ImportedAgents, Vec<Name>) {
         let mut own_agents = ImportedAgents::new();
         let mut foreign_agents = Vec::new();
+
         for (key, _) in self.gossip.shared().iter() {
             let SharedKey::Intent(name) = key else { continue };
             let Some(intent) = intent_of(&self.gossip, name) else { continue };
+
             match spec_of(&self.gossip, name) {
                 Some(spec) if owner_of(&self.gossip, name) == Some(self.me) => {
-                    own_agents.insert(name.clone(), (Arc::new(intent), Arc::clone(spec)));
+                    let agent = ImportedAgent { intent: Arc::new(intent), spec: Arc::clone(spec) };
+                    own_agents.insert(name.clone(), agent);
                 }
-                Some(_) | None => foreign_agents.push(name.clone()),
+                _ => foreign_agents.push(name.clone()),
             }
         }
+
         (own_agents, foreign_agents)
     }
 }
 
-fn shared_entries(
-    name: &Name,
-    (intent, spec): &(Arc<Intent>, Arc<AgentSpec>),
-) -> [(SharedKey, SharedValue); 2] {
+/// Returns the shared values that make up an agent.
+fn shared_entries(name: &Name, agent: &ImportedAgent) -> [(SharedKey, SharedValue); 2] {
     [
-        (SharedKey::Spec(name.clone()), SharedValue::Spec(Arc::clone(spec))),
-        (SharedKey::Intent(name.clone()), SharedValue::Intent(Arc::clone(intent))),
+        (SharedKey::Spec(name.clone()), SharedValue::Spec(Arc::clone(&agent.spec))),
+        (SharedKey::Intent(name.clone()), SharedValue::Intent(Arc::clone(&agent.intent))),
     ]
 }

@@ -1,12 +1,15 @@
 //! Limits on members: written at a removal, a change of role or a departure, and enforced on the
 //! shared values whenever they change.
+//!
+//! A *limit* is a revocation by an admin, or a member's own departure. It lists the certificate
+//! links and the writes of the member that stay valid. Any other write that the member's remaining
+//! role does not permit is *void*, and the latest valid write of the same key counts instead.
 
 use std::{collections::BTreeSet, sync::Arc};
 
 use covey_types::{
     certificate::{Departure, LinkId, Revocation, Role, WriteId},
     event::EventKind,
-    hlc::Stamp,
     ids::{Name, NodeId},
     time::Now,
     wire::OpenEnum as _,
@@ -27,12 +30,13 @@ impl Node {
         self.write_limit(now, node, role, self.roster.revoked().admission(node));
     }
 
-    /// Limits a former member to the role with which it is admitted again, and ends its departure,
-    /// also one that has not reached this node yet.
+    /// Limits a former member to the role with which it is admitted again. This ends its departure,
+    /// even if the departure has not reached this node yet.
     pub(super) fn limit_readmitted(&mut self, now: Now, node: NodeId, role: Role) {
         let revoked = self.roster.revoked();
         let was_member = revoked.has_left(node)
             || self.gossip.shared().stamp(&SharedKey::Member(node)).is_some();
+
         if was_member && !revoked.is_revoked(node) {
             let admission = revoked.admission(node).wrapping_add(1);
             self.write_limit(now, node, Some(role), admission);
@@ -42,6 +46,7 @@ impl Node {
     fn write_limit(&mut self, now: Now, node: NodeId, role: Option<Role>, admission: u32) {
         let valid_links = self.links_signed_by(node);
         let limit = Revocation { role, valid_links, valid_writes: self.writes_of(node), admission };
+
         let value = SharedValue::Revoked(Arc::new(limit));
         self.gossip.share(now, SharedKey::Revoked(node), value, &mut self.out);
     }
@@ -54,6 +59,7 @@ impl Node {
             valid_writes: self.writes_of(self.me),
             is_retirement: own_agents == OwnAgents::LeftBehind,
         };
+
         let key = self.departure_key();
         self.gossip.share(now, key, SharedValue::Left(Arc::new(departure)), &mut self.out);
     }
@@ -63,8 +69,8 @@ impl Node {
         SharedKey::Left(self.me, self.roster.revoked().admission(self.me))
     }
 
-    /// Writes the tombstone for the certificate of a member that has left. The witnesses do that,
-    /// because all admins may be asleep.
+    /// Writes the tombstone for the certificate of a member that has left. The few members that
+    /// record the departure as its witnesses do this, because all admins may be asleep.
     pub(super) fn record_departure(&mut self, now: Now, node: NodeId) {
         let key = SharedKey::Member(node);
         if self.roster.revoked().has_left(node)
@@ -75,14 +81,15 @@ impl Node {
         }
     }
 
-    /// Returns the links that `issuer` signed in valid certificates, also in those of members that
-    /// have left, whose values depend on them.
+    /// Returns the links that `issuer` signed in valid certificates. The certificates of members
+    /// that have left count too, because the values of these members depend on them.
     fn links_signed_by(&self, issuer: NodeId) -> BTreeSet<LinkId> {
         let certificates = self.gossip.shared().iter().filter_map(|entry| match entry {
             (SharedKey::Member(_), SharedValue::Member(certificate)) => Some(&**certificate),
             (SharedKey::Left(..), SharedValue::Left(departure)) => Some(&departure.certificate),
             _ => None,
         });
+
         let revoked = self.roster.revoked();
         certificates
             .chain([&self.profile.certificate])
@@ -92,8 +99,12 @@ impl Node {
     }
 
     fn writes_of(&self, writer: NodeId) -> BTreeSet<WriteId> {
-        let entries = self.gossip.shared().entries().filter(|(_, stamp, _)| stamp.node == writer);
-        entries.map(|(key, stamp, value)| write_id(key, stamp, value)).collect()
+        self.gossip
+            .shared()
+            .entries()
+            .filter(|(_, stamp, _)| stamp.node == writer)
+            .map(|(key, stamp, value)| write_id(key, stamp, value))
+            .collect()
     }
 
     /// Enforces the limits if the step from `old_roster` may have changed which writes are valid,
@@ -101,11 +112,12 @@ impl Node {
     ///
     /// A lower role alone changes nothing yet: its limit follows, and names the writes that stay.
     pub(super) fn on_limits(&mut self, now: Now, old_roster: &Roster) {
+        let have_limits_changed = old_roster.revoked() != self.roster.revoked();
         let has_higher_role =
             self.roster.iter().any(|(node, role)| old_roster.role(node) < Some(role));
-        if old_roster.revoked() != self.roster.revoked()
-            || has_higher_role && self.gossip.shared().has_void_writes()
-        {
+
+        // A higher role can make a void write valid again.
+        if have_limits_changed || (has_higher_role && self.gossip.shared().has_void_writes()) {
             for (key, value) in self.enforce_limits(now) {
                 self.release_agent(&key, value.known());
             }
@@ -115,13 +127,17 @@ impl Node {
     /// Replaces each void write with the latest valid one, and returns the void values other than
     /// certificates and limits.
     pub(super) fn enforce_limits(&mut self, now: Now) -> Vec<(SharedKey, SharedValue)> {
-        // Each further round has deleted a limit, so the loop ends.
+        // Certificates and limits decide about each other, so they are reviewed until they are
+        // stable. Every round but the last deletes a limit, so the loop ends.
         loop {
             self.review(now, |key| matches!(key, SharedKey::Member(_)));
-            if self.review(now, SharedKey::is_limit).is_empty() {
-                return self.review(now, |key| !key.is_membership());
+            let void_limits = self.review(now, SharedKey::is_limit);
+            if void_limits.is_empty() {
+                break;
             }
         }
+
+        self.review(now, |key| !key.is_membership())
     }
 
     /// Reviews the keys that `select` picks, derives the roster again, and returns the void values.
@@ -130,14 +146,17 @@ impl Node {
         now: Now,
         select: fn(&SharedKey) -> bool,
     ) -> Vec<(SharedKey, SharedValue)> {
-        let roster = &mut self.roster;
-        // A removed node keeps its own writes, so that its user can take the agents along.
-        let exempt_writer = roster.role(self.me).is_none().then_some(self.me);
-        let is_valid = |key: &SharedKey, stamp: Stamp, value: &SharedValue| {
-            exempt_writer == Some(stamp.node) && !key.is_membership()
-                || roster.permits(key, stamp, value)
-        };
-        let void_values = self.gossip.review_shared(select, is_valid, &mut self.out);
+        let is_removed = self.roster.role(self.me).is_none();
+        let void_values = self.gossip.review_shared(
+            select,
+            |key, stamp, value| {
+                // A removed node keeps its own writes, so that its user can take the agents along.
+                let is_exempt = is_removed && stamp.node == self.me && !key.is_membership();
+                is_exempt || self.roster.permits(key, stamp, value)
+            },
+            &mut self.out,
+        );
+
         self.roster = self.roster.next(&self.profile.certificate, self.gossip.shared(), now.wall);
         void_values
     }
@@ -148,13 +167,17 @@ impl Node {
         let (SharedKey::Spec(name) | SharedKey::Intent(name)) = key else { return };
         let void_spec = if let SharedValue::Spec(spec) = void_value { Some(spec) } else { None };
         let valid_spec = spec_of(&self.gossip, name);
+
         if void_spec.is_some() && valid_spec.is_none() {
             self.out.event(EventKind::AgentRemoved { name: name.clone() });
         }
+
+        // The two specifications may have different replicas.
         let mut instances = BTreeSet::<Name>::from([name.clone()]);
         for spec in void_spec.into_iter().chain(valid_spec) {
             instances.extend(spec.instances());
         }
+
         for instance in instances {
             self.out.internal_event(InternalEvent::AgentReleased(instance));
         }

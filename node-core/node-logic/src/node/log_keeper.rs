@@ -1,4 +1,7 @@
 //! Members that store the copy of an agent's log, and those that may read the log.
+//!
+//! The log of an agent is stored on its node, with a copy on one other member. A *keeper* is a
+//! member that the agent's owner trusts with its data and its log.
 
 use covey_types::{
     audience::Audience,
@@ -23,18 +26,25 @@ impl Node {
                 && self.membership.state(*node) == PeerState::Alive
                 && placement::is_keeper(desired.spec, &desired.intent, *node, Some(*role))
         });
+
         placement::steward(agent.as_str(), keepers.map(|(node, _)| node))
     }
 
-    /// Returns `true` if a member may read the log of an agent. Once the owner has named keepers, or
-    /// the agent is gone, workers and observers may only as such keepers.
+    /// Returns `true` if a member may read the log of an agent.
+    ///
+    /// Operators and admins always may. Workers and observers may while the agent exists, unless
+    /// its owner has named keepers and they are not among them.
     #[must_use]
     pub fn may_read_log(&self, agent: &Name, member: NodeId) -> bool {
         let role = self.roster.role(member);
-        role >= Some(Role::Operator)
-            || desired_state(&self.gossip, agent).is_some_and(|desired| {
-                role.is_some() && desired.spec.placement.keepers == Audience::Operators
-                    || placement::is_keeper(desired.spec, &desired.intent, member, role)
-            })
+        if role >= Some(Role::Operator) {
+            return true;
+        }
+        let Some(desired) = desired_state(&self.gossip, agent) else { return false };
+
+        let is_member = role.is_some();
+        let has_default_keepers = desired.spec.placement.keepers == Audience::Operators;
+        (is_member && has_default_keepers)
+            || placement::is_keeper(desired.spec, &desired.intent, member, role)
     }
 }

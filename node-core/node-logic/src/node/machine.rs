@@ -1,4 +1,9 @@
 //! State machine of a node: inputs in, services in their order, effects out.
+//!
+//! [`Node`] owns all services, and this module hands each input or timeout to the service that it
+//! concerns. One such call is a *step*. The `step` module ends it, by letting the services react to
+//! each other and by writing their records. The other modules of `node` add the commands and
+//! queries of one topic each.
 
 mod start;
 mod step;
@@ -34,7 +39,7 @@ use crate::{
         Command, Input, Machine,
         drain::PendingHandOver,
         graceful_leave::GracefulLeave,
-        joining::{ImportedAgents, OwnAgents},
+        joining::{ImportedAgents, PendingDeparture},
     },
     outbox::{CommandError, CommandOutcome, Effect, HostReport, Outbox},
     pairing::Pairing,
@@ -77,7 +82,7 @@ use migration_context;
 /// Result of the command with the given ticket.
 type Reply = (Ticket, Result<CommandOutcome, CommandError>);
 
-/// Covey node.
+/// State machine of one Covey node, without I/O, clock or source of randomness.
 pub struct Node {
     pub(super) me: NodeId,
     pub(super) key: SigningKey,
@@ -86,12 +91,15 @@ pub struct Node {
     pub(super) profile: Profile,
     pub(super) settings: Values,
     pub(super) started: Wall,
+
+    /// Load that was published last.
     pub(super) load: MachineLoad,
     /// Latest sensor readings, which may be newer than the published ones.
     pub(super) sensors: SensorReadings,
     pub(super) disk: DiskState,
     /// Earliest time of the next published load.
     load_due: Instant,
+
     /// Listening addresses of the fabric.
     pub(super) addresses: Vec<String>,
     /// Listening addresses of the lobby.
@@ -101,6 +109,7 @@ pub struct Node {
     /// Current local networks; empty before the first report, and from a sleep until the next
     /// report.
     pub(super) networks: Vec<NetworkId>,
+
     pub(super) gossip: GossipState,
     pub(super) verifier: WriteVerifier,
     pub(super) roster: Roster,
@@ -111,6 +120,7 @@ pub struct Node {
     pub(super) data: DataService,
     pub(super) migration: Migration,
     pub(super) crdt: CrdtState,
+
     /// Values of this node and its agents that are beyond their thresholds.
     pub(super) breaches: Vec<Breach>,
     pub(super) deliveries: Deliveries,
@@ -119,8 +129,12 @@ pub struct Node {
     pub(super) problem_watch: ProblemWatch,
     secrets: Secrets,
     pub(super) events: EventStore,
+
+    /// Effects, records and internal events that the services have emitted.
     pub(super) out: Outbox,
+    /// Time of the current or latest step.
     pub(super) now: Now,
+
     /// Peers admitted to the fabric.
     pub(super) allowed: BTreeSet<NodeId>,
     /// Addresses that members reported in the lobby.
@@ -129,11 +143,14 @@ pub struct Node {
     pub(super) event_budget: EventBudget,
     /// Agents transferred from the previous cluster.
     pub(super) imported: ImportedAgents,
+
     /// Error of the store while it accepts no writes.
     pub(super) read_only: Option<String>,
+    /// Replies to the commands that were completed in the current step.
     pub(super) replies: Vec<Reply>,
-    /// Replies held back until their records are durable.
+    /// Replies held back until their records are durable, by the ticket of the append.
     unsynced: BTreeMap<Ticket, Vec<Reply>>,
+
     /// Command that requested the graceful leave.
     pub(super) leaving: Option<Ticket>,
     pub(super) graceful_leave: Option<GracefulLeave>,
@@ -143,8 +160,8 @@ pub struct Node {
     /// Join requests that each admin reported itself. Forwarded node records are not signed,
     /// so a member could put its own key beside the code of a request.
     pub(super) direct_requests: BTreeMap<NodeId, Vec<RequestView>>,
-    /// Commands that requested to leave the cluster, and the time of the departure.
-    pub(super) departure: Option<(Vec<Ticket>, Instant, OwnAgents)>,
+    /// Set while this node is about to leave its cluster.
+    pub(super) departure: Option<PendingDeparture>,
     /// Claims deferred until this node has synchronized after a resume, with their actors.
     pub(super) deferred_commands: Vec<(Ticket, NodeId, Command)>,
 }
@@ -153,8 +170,10 @@ impl Node {
     /// Maximum number of internal events per step. A command with 100,000 names causes about four
     /// per name.
     const MAX_EVENTS_PER_STEP: u32 = 1 << 22;
-    /// Minimum change of the load that is published, as CPU percent and memory in MiB.
-    const MIN_LOAD_CHANGE: (u32, u32) = (10, 64);
+    /// Minimum change of the CPU load that is published.
+    const MIN_CPU_CHANGE_PERCENT: u32 = 10;
+    /// Minimum change of the used memory that is published.
+    const MIN_MEMORY_CHANGE_MIB: u32 = 64;
 
     /// Returns the id of this node.
     #[must_use]
@@ -185,6 +204,7 @@ impl Node {
         self.now = now;
         self.membership.begin_step(now, &mut self.out);
         self.registry.check_lease(now, &self.gossip, &mut self.out);
+
         match input {
             Input::Command { ticket, actor, command } => {
                 self.on_command(now, ticket, actor, command);
@@ -234,6 +254,7 @@ impl Node {
                 let reason = exit.reason.clone();
                 let report = HostReport::Exited(exit);
                 self.supervision.on_host(now, &name, epoch, report, &mut self.out);
+
                 if let ExitReason::CannotRun { error } = reason {
                     self.on_failed_start(&name, &error);
                 }
@@ -266,8 +287,13 @@ impl Node {
                 self.supervision.on_project_health(now, &name, epoch, health, &mut self.out);
             }
             Input::StoppedServices { name, epoch, services } => {
-                let (gossip, out) = (&self.gossip, &mut self.out);
-                self.supervision.on_stopped_services(&name, epoch, services, gossip, out);
+                self.supervision.on_stopped_services(
+                    &name,
+                    epoch,
+                    services,
+                    &self.gossip,
+                    &mut self.out,
+                );
             }
             Input::Listening { addresses } => {
                 self.addresses = addresses;
@@ -283,6 +309,7 @@ impl Node {
                 self.publish_summary();
             }
         }
+
         self.finish(now);
     }
 
@@ -308,21 +335,25 @@ impl Node {
         self.membership.begin_step(now, &mut self.out);
         self.registry.check_lease(now, &self.gossip, &mut self.out);
         self.membership.on_timeout(now, &mut self.out);
+
         // The connection to a computer that lost power stays open for minutes. A sync session with
-        // it would block those with all other members until its timeout.
+        // it would block the sessions with all other members until its timeout.
         let mut peers = self.membership.connected();
         peers.retain(|peer| self.membership.is_present(*peer));
         self.gossip.on_timeout(now, &peers, self.events.ranges(), &mut self.out);
+
         self.events.on_timeout(now, &mut self.out);
         self.pairing.on_timeout(now);
         self.record_omitted(now);
         self.registry.on_timeout(now, &mut self.out);
         self.process_events(now);
+
         let view = local_view!(self);
         self.supervision.on_timeout(now, view, &mut self.out);
         self.data.on_timeout(now);
         let context = migration_context!(self);
         self.migration.on_timeout(now, context, &mut self.out);
+
         self.finish_leave_if_synced(now);
         self.expire_hand_over(now);
         self.leave_cluster_if_due(now);
@@ -332,9 +363,12 @@ impl Node {
     /// Returns the next effect.
     pub fn poll_effect(&mut self) -> Option<Effect> {
         let mut effect = self.out.poll_effect()?;
+
+        // Services leave addresses and signatures to the node, which fills them in here.
         if let Effect::Dial { peer, addresses } = &mut effect {
             *addresses = self.addresses_of(*peer);
         }
+
         self.sign_writes(&mut effect);
         Some(effect)
     }
@@ -343,20 +377,21 @@ impl Node {
     #[must_use]
     pub fn poll_timeout(&self) -> Option<Instant> {
         let deadlines = [
-            self.membership.next_timeout(),
-            self.gossip.next_timeout(),
-            self.supervision.next_timeout(self.now),
-            self.migration.next_timeout(self.local_view()),
+            Some(self.membership.next_timeout()),
+            Some(self.gossip.next_timeout()),
+            Some(self.supervision.next_timeout(self.now)),
+            Some(self.migration.next_timeout(self.local_view())),
+            self.registry.next_timeout(),
+            self.graceful_leave.as_ref().map(GracefulLeave::until),
+            self.data.next_timeout(),
+            self.omitted_timeout(),
+            self.departure.as_ref().map(|departure| departure.due),
+            self.hand_over.map(|pending| pending.until),
+            self.events.next_timeout(),
+            self.pairing.next_timeout(),
         ];
-        let graceful_leave = self.graceful_leave.as_ref().map(GracefulLeave::until);
-        let deadlines =
-            deadlines.into_iter().chain(self.registry.next_timeout()).chain(graceful_leave);
-        let deadlines = deadlines.chain(self.data.next_timeout());
-        let deadlines = deadlines
-            .chain(self.omitted_timeout())
-            .chain(self.departure.as_ref().map(|(_, at, _)| *at));
-        let deadlines = deadlines.chain(self.hand_over.map(|pending| pending.until));
-        deadlines.chain(self.events.next_timeout()).chain(self.pairing.next_timeout()).min()
+
+        deadlines.into_iter().flatten().min()
     }
 
     fn on_disconnected(&mut self, now: Now, peer: NodeId) {
@@ -364,10 +399,12 @@ impl Node {
         self.gossip.on_disconnected(now, peer, self.events.ranges(), &mut self.out);
     }
 
+    /// Passes a message to its service, unless the sender is not a member.
     fn on_message(&mut self, now: Now, from: NodeId, message: Message) {
         if self.roster.role(from).is_none() {
             return;
         }
+
         match message {
             Message::Detector(detector_message) => {
                 if let Some((node, incarnation)) = detector_message.incarnation(from) {
@@ -391,6 +428,7 @@ impl Node {
                 if let SyncMessage::Compare { digest, .. } | SyncMessage::Lack(digest) = &repair {
                     self.events.on_digest(now, from, digest, &mut self.out);
                 }
+
                 let ranges = self.events.ranges();
                 self.gossip.on_sync_message(now, from, repair, ranges, &mut self.out);
             }
@@ -401,7 +439,9 @@ impl Node {
         if self.roster.role(from).is_none() {
             return;
         }
-        // Gossip authenticates the author, who publishes only its own records and events.
+
+        // The transport authenticates only the publisher, so records and events that claim another
+        // origin are dropped.
         match publication {
             Publication::Delta(GossipDelta::Shard(delta)) if delta.origin != from => {}
             Publication::Events(events) if events.iter().any(|event| event.origin != from) => {}
@@ -415,18 +455,21 @@ impl Node {
     /// ones, and a publication is due. Also checks that the name of this node is unique.
     fn on_sample(&mut self, load: MachineLoad) {
         self.resolve_name_conflict();
+
         let published = summary_of(&self.gossip, self.me);
-        let (percent, mib) = Self::MIN_LOAD_CHANGE;
-        let is_similar = load.cpu_percent.abs_diff(self.load.cpu_percent) < percent
-            && load.used_mib.abs_diff(self.load.used_mib) < mib
-            && load.messages_per_s == self.load.messages_per_s
-            && published.is_none_or(|summary| !self.sensors.differs_from(&summary.sensors));
-        let member_count = u32::try_from(self.roster.iter().count()).unwrap_or(u32::MAX);
-        if !is_similar && self.load_due <= self.now.at {
-            self.load_due = self.now.at + LOAD_INTERVAL * member_count;
-            self.load = load;
-            self.publish_summary();
+        let has_changed = load.cpu_percent.abs_diff(self.load.cpu_percent)
+            >= Self::MIN_CPU_CHANGE_PERCENT
+            || load.used_mib.abs_diff(self.load.used_mib) >= Self::MIN_MEMORY_CHANGE_MIB
+            || load.messages_per_s != self.load.messages_per_s
+            || published.is_some_and(|summary| self.sensors.differs_from(&summary.sensors));
+        if !has_changed || self.now.at < self.load_due {
+            return;
         }
+
+        let member_count = u32::try_from(self.roster.iter().count()).unwrap_or(u32::MAX);
+        self.load_due = self.now.at + LOAD_INTERVAL * member_count;
+        self.load = load;
+        self.publish_summary();
     }
 
     fn on_disk(&mut self, disk: DiskState) {
@@ -434,22 +477,30 @@ impl Node {
         self.publish_summary();
     }
 
+    /// Releases everything that waited for the records of this append to be durable.
     fn on_appended(&mut self, now: Now, ticket: Ticket) {
         self.events.on_appended(now, ticket);
         self.migration.on_appended(ticket, &mut self.out);
         for (key, stamp, value) in self.crdt.on_appended(ticket) {
             self.gossip.publish_stored(now, key, stamp, value, &mut self.out);
         }
-        for (ticket, result) in self.unsynced.remove(&ticket).unwrap_or_default() {
-            self.out.effect(Effect::Reply { ticket, result });
+
+        for (command, result) in self.unsynced.remove(&ticket).unwrap_or_default() {
+            self.out.effect(Effect::Reply { ticket: command, result });
         }
     }
 
+    /// Fails the commands that waited for this append, and makes the node read-only.
     fn on_append_failed(&mut self, ticket: Ticket, reason: String) {
-        for (ticket, result) in self.unsynced.remove(&ticket).unwrap_or_default() {
-            let result = result.and(Err(CommandError::ReadOnly { reason: reason.clone() }));
-            self.out.effect(Effect::Reply { ticket, result });
+        for (command, result) in self.unsynced.remove(&ticket).unwrap_or_default() {
+            // A command that had failed already keeps its own error.
+            let error = match result {
+                Ok(_) => CommandError::ReadOnly { reason: reason.clone() },
+                Err(error) => error,
+            };
+            self.out.effect(Effect::Reply { ticket: command, result: Err(error) });
         }
+
         self.events.on_append_failed(&reason, &mut self.out);
         self.read_only = Some(reason);
     }

@@ -1,4 +1,8 @@
 //! Keys for the models as shared values, with their budgets and their usage.
+//!
+//! A key gives a client access to the language models of the cluster. Each member counts the usage
+//! that it serves in a shared value of its own, so that counts never conflict. The usage of a key
+//! is the sum over all members.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -52,10 +56,13 @@ impl ModelKeyState {
     /// Returns the budget if it is used up.
     #[must_use]
     pub fn exhausted_budget(&self) -> Option<TokenBudget> {
-        self.key.budget.filter(|budget| match budget.period {
-            BudgetPeriod::Day => self.usage.day_tokens >= budget.tokens,
-            BudgetPeriod::Month => self.usage.month_tokens >= budget.tokens,
-        })
+        let budget = self.key.budget?;
+        let used_tokens = match budget.period {
+            BudgetPeriod::Day => self.usage.day_tokens,
+            BudgetPeriod::Month => self.usage.month_tokens,
+        };
+
+        if used_tokens >= budget.tokens { Some(budget) } else { None }
     }
 }
 
@@ -67,22 +74,33 @@ impl Node {
         let (stamp, SharedValue::ModelKey(record)) = shared.entry(&SharedKey::ModelKey(id))? else {
             return None;
         };
+
         let budget = match shared.get(&SharedKey::ModelBudget(id)) {
             Some(SharedValue::ModelBudget(budget)) => Some(**budget),
-            Some(_) | None => None,
+            _ => None,
         };
-        let [first, last] = [0, u8::MAX].map(|byte| SharedKey::ModelKeyUsage(NodeId([byte; 32])));
-        let usages = shared.range(first..=last).filter_map(|(_, value)| {
-            let SharedValue::ModelKeyUsage(counted) = value else { return None };
-            Some(counted.on(date, id))
-        });
+
         let ModelKeyRecord { name, hash, account } = ModelKeyRecord::clone(record);
         Some(ModelKeyState {
             key: ModelKey { name, hash, account, budget },
             created: stamp.wall,
             is_void: self.roster.role(stamp.node) < Some(record.required_role(stamp.node)),
-            usage: usages.fold(KeyUsage::default(), KeyUsage::plus),
+            usage: self.total_key_usage(id, date),
         })
+    }
+
+    /// Adds up what all members have counted for a key.
+    fn total_key_usage(&self, id: ModelKeyId, date: UsageDate) -> KeyUsage {
+        let first = SharedKey::ModelKeyUsage(NodeId([0; 32]));
+        let last = SharedKey::ModelKeyUsage(NodeId([u8::MAX; 32]));
+
+        let mut total = KeyUsage::default();
+        for (_, value) in self.gossip.shared().range(first..=last) {
+            if let SharedValue::ModelKeyUsage(counted) = value {
+                total = total.plus(counted.on(date, id));
+            }
+        }
+        total
     }
 
     /// Returns all keys for the models, with their usage on `date`.
@@ -100,10 +118,12 @@ impl Node {
     }
 
     fn model_key_ids(&self) -> impl Iterator<Item = ModelKeyId> {
-        let [first, last] = [0, u8::MAX].map(|byte| SharedKey::ModelKey(ModelKeyId([byte; 8])));
-        self.gossip.shared().range(first..=last).filter_map(|(key, _)| {
-            let SharedKey::ModelKey(id) = key else { return None };
-            Some(*id)
+        let first = SharedKey::ModelKey(ModelKeyId([0; 8]));
+        let last = SharedKey::ModelKey(ModelKeyId([u8::MAX; 8]));
+
+        self.gossip.shared().range(first..=last).filter_map(|(key, _)| match key {
+            SharedKey::ModelKey(id) => Some(*id),
+            _ => None,
         })
     }
 
@@ -120,6 +140,7 @@ impl Node {
                 if self.roster.role(self.me) < Some(required_role) {
                     return Err(CommandError::Forbidden { required_role });
                 }
+
                 let id = ModelKeyId::of(&hash);
                 self.set_model_budget(now, id, budget);
                 let value = SharedValue::ModelKey(Arc::new(record));
@@ -133,15 +154,20 @@ impl Node {
             }
             ModelKeyCommand::Count { date, usage } => self.count_key_usage(now, date, &usage),
         }
+
         Ok(())
     }
 
     fn set_model_budget(&mut self, now: Now, key: ModelKeyId, budget: Option<TokenBudget>) {
-        let value = budget.map(Arc::new).map_or(SharedValue::Deleted, SharedValue::ModelBudget);
+        let value = match budget {
+            Some(budget) => SharedValue::ModelBudget(Arc::new(budget)),
+            None => SharedValue::Deleted,
+        };
         self.gossip.share(now, SharedKey::ModelBudget(key), value, &mut self.out);
     }
 
-    /// Writes the record of this node, without the keys that were revoked.
+    /// Adds to the usage record of this node. Keys that were revoked, or not used in this month,
+    /// drop out of the record.
     fn count_key_usage(
         &mut self,
         now: Now,
@@ -151,11 +177,18 @@ impl Node {
         let key = SharedKey::ModelKeyUsage(self.me);
         let previous: Arc<KeyUsageRecord> = match self.gossip.shared().get(&key) {
             Some(SharedValue::ModelKeyUsage(record)) => Arc::clone(record),
-            Some(_) | None => Arc::default(),
+            _ => Arc::default(),
         };
-        let sum = |id| previous.on(date, id).plus(added.get(&id).copied().unwrap_or_default());
-        let sums = self.model_key_ids().map(|id| (id, sum(id)));
-        let keys = sums.filter(|(_, usage)| usage.month_requests > 0).collect();
+
+        let mut keys = BTreeMap::new();
+        for id in self.model_key_ids() {
+            let added_usage = added.get(&id).copied().unwrap_or_default();
+            let usage = previous.on(date, id).plus(added_usage);
+            if usage.month_requests > 0 {
+                keys.insert(id, usage);
+            }
+        }
+
         let value = SharedValue::ModelKeyUsage(Arc::new(KeyUsageRecord { date, keys }));
         self.gossip.share(now, key, value, &mut self.out);
     }

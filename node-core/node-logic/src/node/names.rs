@@ -1,4 +1,8 @@
 //! Commands on names, and their dispatch to the services.
+//!
+//! The logic is in `name_registry`. This module adds what involves other parts of the node: the
+//! required roles, the refusal of new names during a drain, and the inputs from the Raft group that
+//! the registry shares with supervision.
 
 use covey_cluster_logic::{
     cluster_state::{LeaseUpdate, NameCommandError, Voters},
@@ -33,6 +37,7 @@ pub(super) fn required_role(command: &NameCommand) -> Role {
 }
 
 impl Node {
+    /// Executes a command on names; returns `None` if the registry answers it later.
     pub(super) fn on_name_command(
         &mut self,
         now: Now,
@@ -42,6 +47,7 @@ impl Node {
     ) -> Result<Option<CommandOutcome>, CommandError> {
         let registry = &mut self.registry;
         let out = &mut self.out;
+
         match command {
             NameCommand::RegisterFor { holder, names } => {
                 self.refuse_if_draining()?;
@@ -70,6 +76,7 @@ impl Node {
                 }
             }
         }
+
         Ok(Some(CommandOutcome::Done))
     }
 
@@ -114,8 +121,11 @@ impl Node {
 
     /// Rejects new names on a leaving or draining node, since they would be lost with it.
     pub(super) fn refuse_if_draining(&self) -> Result<(), CommandError> {
-        let scheduling = self.gossip.shared().get(&SharedKey::Scheduling(self.me));
-        let is_draining = matches!(scheduling, Some(SharedValue::Scheduling(setting)) if setting.drain_until.is_some());
+        let is_draining = match self.gossip.shared().get(&SharedKey::Scheduling(self.me)) {
+            Some(SharedValue::Scheduling(setting)) => setting.drain_until.is_some(),
+            _ => false,
+        };
+
         if self.supervision.is_leaving() || is_draining {
             return Err(NameError::Draining.into());
         }

@@ -1,4 +1,9 @@
 //! List of problems, derived from the state of the node.
+//!
+//! A *problem* is a state that needs a person, and a *notice* is a quiet problem. The list is not
+//! stored: it is computed on every request, so a problem disappears with its cause. This module
+//! assembles the list and detects the problems of members. Its submodules detect the other kinds,
+//! and turn lasting problems into alerts and notifications.
 
 mod addresses;
 mod agents;
@@ -13,12 +18,16 @@ mod places;
 mod thresholds;
 
 use covey_cluster_logic::cluster_state::Voters;
-use covey_types::{alert::Subject, node_summary::DiskState, uplink::Witness};
+use covey_types::{alert::Subject, node_summary::DiskState, time::Wall, uplink::Witness};
 
 use crate::{
     node::{Node, NodeState, NodeView},
     problems::{ProblemKind, ProblemSeverity, ProblemView, Remedy},
 };
+
+/// Time after the loss of the only voter in which no lost majority is reported. Within this time
+/// the shell reports that the survivor continues alone.
+const SURVIVOR_GRACE_MS: u64 = 5_000;
 
 impl Node {
     /// Returns the open problems and notices, the most severe first.
@@ -36,9 +45,13 @@ impl Node {
                 problem.severity = ProblemSeverity::Notice;
             }
 
-            let alert = problem.key().and_then(|key| key.active_alert(&self.gossip));
-            let alerted = problem.alerted.or(alert.map(|alert| alert.raised));
-            problem.alerted = alerted.filter(|_| !problem.is_notice());
+            if problem.is_notice() {
+                problem.alerted = None;
+            } else if problem.alerted.is_none()
+                && let Some(key) = problem.key()
+            {
+                problem.alerted = key.active_alert(&self.gossip).map(|alert| alert.raised);
+            }
         }
 
         problems.sort_by_key(|problem| (problem.dismissed, problem.severity, problem.kind));
@@ -64,9 +77,11 @@ impl Node {
         self.add_image_problems(&mut problems);
         self.add_engine_problems(&mut problems, nodes);
 
+        // These steps come last, because they depend on the problems that are listed already.
         self.add_consequences(&mut problems, nodes);
         self.add_threshold_problems(&mut problems);
         self.add_reported_problems(&mut problems, nodes);
+
         problems.sort_by_key(|problem| (problem.severity, problem.kind));
         problems
     }
@@ -80,7 +95,9 @@ impl Node {
 
         // Reports the write error until the shell, a moment later, reports the fault of the disk
         // with its path.
-        if let Some(reason) = self.read_only.as_ref().filter(|_| self.disk == DiskState::Healthy) {
+        if let Some(reason) = &self.read_only
+            && self.disk == DiskState::Healthy
+        {
             let text = format!("This computer cannot write to its disk: {reason}");
             let problem = ProblemView::new(ProblemKind::DiskFailing, Subject::Node(self.me), text);
             problems.push(problem.remedy(Remedy::view_node(self.me, "this computer")));
@@ -89,22 +106,20 @@ impl Node {
         problems.into_iter().map(|problem| problem.on_computer(&self.profile.name)).collect()
     }
 
+    /// Returns the problem of a Raft group without a majority, unless the shell reports it.
     fn quorum_problem(&self, nodes: &[NodeView]) -> Option<ProblemView> {
-        /// Time after the loss of the only voter in which no lost majority is reported. Within it
-        /// the shell reports that the survivor continues alone.
-        const SURVIVOR_GRACE_MS: u64 = 5_000;
-        let is_just_lost = |node: &NodeView| {
-            self.loss(node.id).is_some()
-                && self.now.wall.0.abs_diff(node.since.0) < SURVIVOR_GRACE_MS
-        };
-        if self.shell_problems.iter().any(|problem| problem.kind == ProblemKind::NoQuorum)
-            || self.supervision.voters().need == 1
-                && nodes.iter().filter(|node| !node.this).any(is_just_lost)
-        {
+        let voters = self.supervision.voters();
+        let is_reported =
+            self.shell_problems.iter().any(|problem| problem.kind == ProblemKind::NoQuorum);
+        if !voters.is_lost() || is_reported {
             return None;
         }
-        let Voters { have, need } =
-            Some(self.supervision.voters()).filter(|voters| voters.is_lost())?;
+
+        let Voters { have, need } = voters;
+        if need == 1 && nodes.iter().any(|node| !node.this && self.is_just_lost(node)) {
+            return None;
+        }
+
         let text = format!("Too few computers are reachable: {have} of {need} needed");
         let problem =
             ProblemView::new(ProblemKind::NoQuorum, Subject::Cluster(self.cluster()), text).detail(
@@ -113,53 +128,58 @@ impl Node {
         Some(problem.remedy(Remedy::view_recovery()))
     }
 
+    fn is_just_lost(&self, node: &NodeView) -> bool {
+        self.loss(node.id).is_some() && self.now.wall.0.abs_diff(node.since.0) < SURVIVOR_GRACE_MS
+    }
+
+    /// Returns the problems of the members' disks, connections, clocks and roles.
     fn member_problems(&self, nodes: &[NodeView]) -> Vec<ProblemView> {
         let mut problems: Vec<ProblemView> = nodes.iter().filter_map(remote_disk_problem).collect();
+
+        // If all members vanish at once, the fault probably lies with this node.
         let down_nodes = nodes.iter().filter(|node| node.state == NodeState::Down);
         if self.local_view().is_isolated() {
             let since = down_nodes.map(|node| node.since).max().unwrap_or(self.now.wall);
-            let reaches_router = self.membership.witness() == Witness::Router
-                && !self.membership.has_lost_witness(self.now);
-            let advice = if reaches_router {
-                "Its router answers, so check that the others are on and in the same network."
-            } else {
-                "Check its cable or Wi-Fi."
-            };
-            let text = "This computer is cut off: no connection to any other";
-            let problem = ProblemView::new(ProblemKind::CutOff, Subject::Node(self.me), text)
-                .detail(format!("{advice} The data of other computers is outdated."))
-                .since(since)
-                .remedy(Remedy::check_connection());
-            // The problem is marked as alerted directly, so that the local user is notified
-            // although this node cannot reach the cluster.
-            problems.push(ProblemView { alerted: Some(since), ..problem });
+            problems.push(self.cut_off_problem(since));
         } else {
-            problems.extend(down_nodes.map(|node| {
-                let detail =
-                    format!("Check the power and network of {}, or start Covey there.", node.name);
-                member_problem(
-                    ProblemKind::NodeDown,
-                    node,
-                    format!("No connection to {}", node.name),
-                )
-                .detail(detail)
-                .since(node.since)
-            }));
+            problems.extend(down_nodes.map(node_down_problem));
         }
-        problems.extend(nodes.iter().filter(|node| self.events.is_clock_ahead(node.id, self.now)).map(
-            |node| {
-                let text = format!("Clock out of sync on {}", node.name);
-                member_problem(ProblemKind::ClockAhead, node, text)
-                    .detail("Enable network time there. Until then its events and schedules may have the wrong time.")
-            },
-        ));
+
+        for node in nodes {
+            if self.events.is_clock_ahead(node.id, self.now) {
+                problems.push(clock_problem(node));
+            }
+        }
+
         if nodes.len() > 1 && self.admin_count() == 1 {
             let cluster = Subject::Cluster(self.cluster());
             let problem = ProblemView::new(ProblemKind::OneAdmin, cluster, "Only one admin")
                 .detail("Without it, no computer can join. Give another computer the role Admin.");
             problems.push(problem.remedy(Remedy::change_roles()));
         }
+
         problems
+    }
+
+    /// Returns the problem of this node while it reaches no other member.
+    fn cut_off_problem(&self, since: Wall) -> ProblemView {
+        let reaches_router = self.membership.witness() == Witness::Router
+            && !self.membership.has_lost_witness(self.now);
+        let advice = if reaches_router {
+            "Its router answers, so check that the others are on and in the same network."
+        } else {
+            "Check its cable or Wi-Fi."
+        };
+
+        let text = "This computer is cut off: no connection to any other";
+        let problem = ProblemView::new(ProblemKind::CutOff, Subject::Node(self.me), text)
+            .detail(format!("{advice} The data of other computers is outdated."))
+            .since(since)
+            .remedy(Remedy::check_connection());
+
+        // The problem is marked as alerted directly, so that the local user is notified although
+        // this node cannot reach the cluster.
+        ProblemView { alerted: Some(since), ..problem }
     }
 }
 
@@ -175,6 +195,19 @@ fn member_problem(kind: ProblemKind, node: &NodeView, text: String) -> ProblemVi
         .remedy(Remedy::view_node(node.id, &node.name))
 }
 
+fn node_down_problem(node: &NodeView) -> ProblemView {
+    let text = format!("No connection to {}", node.name);
+    let detail = format!("Check the power and network of {}, or start Covey there.", node.name);
+    member_problem(ProblemKind::NodeDown, node, text).detail(detail).since(node.since)
+}
+
+fn clock_problem(node: &NodeView) -> ProblemView {
+    let text = format!("Clock out of sync on {}", node.name);
+    let detail =
+        "Enable network time there. Until then its events and schedules may have the wrong time.";
+    member_problem(ProblemKind::ClockAhead, node, text).detail(detail)
+}
+
 /// Returns the fault that a present member reports of its disk.
 fn remote_disk_problem(node: &NodeView) -> Option<ProblemView> {
     let is_present =
@@ -182,6 +215,7 @@ fn remote_disk_problem(node: &NodeView) -> Option<ProblemView> {
     if node.this || !is_present {
         return None;
     }
+
     let see_its_status = "The status of that computer has the cause and the remedy.";
     let (fault, detail) = match node.disk {
         DiskState::Healthy => return None,
@@ -193,6 +227,7 @@ fn remote_disk_problem(node: &NodeView) -> Option<ProblemView> {
         DiskState::Failing => ("Disk error", see_its_status),
         DiskState::Damaged => ("Damaged store", see_its_status),
     };
+
     let mut problem =
         member_problem(ProblemKind::NodeDisk, node, format!("{fault} on {}", node.name))
             .detail(detail);

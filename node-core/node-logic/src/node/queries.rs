@@ -1,4 +1,8 @@
 //! Views of a node, computed on request.
+//!
+//! The shell calls these methods to answer the panel and the command line. None of them changes the
+//! node or asks another member: they show the cluster as this node knows it. A member is *present*
+//! while it is alive or only suspect. The types of the views are in `view`.
 
 use std::sync::Arc;
 
@@ -106,7 +110,7 @@ impl Node {
     pub fn generation(&self) -> u64 {
         match self.gossip.shared().get(&SharedKey::Generation) {
             Some(SharedValue::Generation(generation)) => *generation,
-            Some(_) | None => 0,
+            _ => 0,
         }
     }
 
@@ -152,6 +156,7 @@ impl Node {
     pub fn status(&self) -> StatusView {
         let nodes = self.nodes();
         let agents = self.agents();
+
         let present_nodes: Vec<&NodeView> = nodes
             .iter()
             .filter(|node| {
@@ -160,7 +165,10 @@ impl Node {
             .collect();
         let converged_count =
             present_nodes.iter().filter(|node| node.this || self.gossip.is_equal(node.id)).count();
+        let running_count =
+            agents.iter().filter(|agent| agent.phase == Some(AgentPhase::Running)).count();
         let problems = self.problems_with(&nodes);
+
         StatusView {
             node: self.me,
             name: self.profile.name.clone(),
@@ -171,9 +179,7 @@ impl Node {
             version: self.machine.version.clone(),
             nodes_alive: count(present_nodes.len()),
             nodes_known: count(nodes.len()),
-            agents_running: count(
-                agents.iter().filter(|agent| agent.phase == Some(AgentPhase::Running)).count(),
-            ),
+            agents_running: count(running_count),
             agents_known: count(agents.len()),
             converged: count(converged_count),
             messages_per_s: present_nodes.iter().map(|node| node.messages_per_s).sum(),
@@ -193,54 +199,46 @@ impl Node {
         }
     }
 
+    /// Returns the last names of the nodes that left or were removed.
     fn former_members(&self) -> Vec<(NodeId, String)> {
-        let names = self.gossip.shared().iter().filter_map(|entry| match entry {
-            (SharedKey::NodeName(node), SharedValue::NodeName(name))
-                if self.roster.role(*node).is_none() =>
+        let mut former_members = Vec::new();
+        for entry in self.gossip.shared().iter() {
+            if let (SharedKey::NodeName(node), SharedValue::NodeName(name)) = entry
+                && self.roster.role(*node).is_none()
             {
-                Some((*node, name.clone()))
+                former_members.push((*node, name.clone()));
             }
-            _ => None,
-        });
-        names.collect()
+        }
+        former_members
     }
 
     /// Returns every member, ordered by id.
     #[must_use]
     pub fn nodes(&self) -> Vec<NodeView> {
-        let agents = |node| self.registry.index().agents_on(node);
-        self.roster.iter().map(|(node, role)| self.node_view(node, role, agents(node))).collect()
+        self.roster.iter().map(|(node, role)| self.node_view(node, role)).collect()
     }
 
-    fn node_view(&self, id: NodeId, role: Role, agents: u32) -> NodeView {
-        let summary = summary_of(&self.gossip, id).cloned();
+    fn node_view(&self, id: NodeId, role: Role) -> NodeView {
         let this = id == self.me;
         let peer = self.membership.peer(id);
         let peer_state = self.judged_state(id);
         let resuming = peer_state == PeerState::Alive && self.membership.is_resuming(id);
         let state = if resuming { NodeState::Resuming } else { displayed_state(peer_state) };
-        let round_trip_us = |peer: &Peer, percentile| {
-            let span = peer.round_trip(percentile).unwrap_or_default();
-            u32::try_from(span.as_micros()).unwrap_or(u32::MAX)
-        };
-        let link = peer.filter(|peer| peer.connected).map(|peer| LinkView {
-            rtt_us: round_trip_us(peer, 50),
-            silence_ms: u32::try_from(peer.phi.silence(self.now.at).as_millis())
-                .unwrap_or(u32::MAX),
-            converged: self.gossip.is_equal(id),
-            rtt_p95_us: round_trip_us(peer, 95),
-            late_percent: peer.late_percent(),
-        });
+        let link = peer.filter(|peer| peer.connected).map(|peer| self.link_view(id, peer));
         let certificate = self.certificate_of(id);
-        let load = summary.as_ref().map(|summary| summary.load).unwrap_or_default();
-        let has_summary = summary.is_some();
-        let summary = summary.unwrap_or_else(|| self.placeholder_summary(id));
+
+        // Summaries are not stored on disk, so a member that is offline may have none.
+        let published = summary_of(&self.gossip, id);
+        let load = published.map(|summary| summary.load).unwrap_or_default();
+        let summary = published.cloned().unwrap_or_else(|| self.placeholder_summary(id));
+
         // The last readings of an absent member are no longer current.
         let sensors = if this || peer_state.is_present() {
             summary.sensors
         } else {
             summary.sensors.hardware()
         };
+
         NodeView {
             id,
             name: summary.name,
@@ -256,14 +254,14 @@ impl Node {
             cpu_percent: load.cpu_percent,
             used_mib: load.used_mib,
             messages_per_s: load.messages_per_s,
-            agents,
+            agents: self.registry.index().agents_on(id),
             ask: summary.ask,
             disk: summary.disk,
             labels: summary.labels,
             programs: summary.programs,
             scheduling: scheduling_view(id, self.local_view()),
             addresses: summary.addresses,
-            started: has_summary.then_some(summary.started),
+            started: published.map(|summary| summary.started),
             link,
             seen_by: self.dissenting_views(id, peer_state),
             certified_by: certificate.and_then(|certificate| certificate.issuers().last()),
@@ -278,19 +276,31 @@ impl Node {
         }
     }
 
+    fn link_view(&self, id: NodeId, peer: &Peer) -> LinkView {
+        let silence = peer.phi.silence(self.now.at);
+
+        LinkView {
+            rtt_us: round_trip_us(peer, 50),
+            silence_ms: u32::try_from(silence.as_millis()).unwrap_or(u32::MAX),
+            converged: self.gossip.is_equal(id),
+            rtt_p95_us: round_trip_us(peer, 95),
+            late_percent: peer.late_percent(),
+        }
+    }
+
     /// Returns a substitute for the summary of a member, with the member's last known name.
     fn placeholder_summary(&self, id: NodeId) -> NodeSummary {
         let placeholder = NodeSummary::placeholder(id);
         match self.gossip.shared().get(&SharedKey::NodeName(id)) {
             Some(SharedValue::NodeName(name)) => NodeSummary { name: name.clone(), ..placeholder },
-            Some(_) | None => placeholder,
+            _ => placeholder,
         }
     }
 
     pub(super) fn certificate_of(&self, id: NodeId) -> Option<&Certificate> {
         match self.gossip.shared().get(&SharedKey::Member(id)) {
             Some(SharedValue::Member(certificate)) => Some(certificate),
-            Some(_) | None => None,
+            _ => None,
         }
     }
 
@@ -301,12 +311,14 @@ impl Node {
         if own_view == self.membership.state(id) {
             return own_view;
         }
-        let is_announced =
-            |state: &PeerState| matches!(state, PeerState::Left | PeerState::Sleeping);
-        self.views_of(id).map(|(_, state)| state).find(is_announced).unwrap_or(own_view)
+
+        self.views_of(id)
+            .map(|(_, state)| state)
+            .find(|state| matches!(state, PeerState::Left | PeerState::Sleeping))
+            .unwrap_or(own_view)
     }
 
-    /// Returns the present members whose view of `id` differs from `own_view`, the view of this node.
+    /// Returns the present members whose view of `id` differs from this node's `own_view`.
     fn dissenting_views(&self, id: NodeId, own_view: PeerState) -> Vec<PeerOpinionView> {
         self.views_of(id)
             .filter(|(_, state)| *state != own_view)
@@ -316,18 +328,22 @@ impl Node {
 
     /// Returns the state of `id` as seen by each reachable member.
     fn views_of(&self, id: NodeId) -> impl Iterator<Item = (NodeId, PeerState)> {
-        let members = self.roster.iter().map(|(node, _)| node);
-        members
+        self.roster
+            .iter()
+            .map(|(node, _)| node)
             .filter(move |node| {
                 *node != self.me && *node != id && self.membership.is_present(*node)
             })
-            .map(move |node| {
-                let state = match self.gossip.record_of(node, &NodeRecordKey::Views) {
-                    Some(NodeRecord::Views(views)) => views.get(&id).copied(),
-                    Some(_) | None => None,
-                };
-                (node, state.unwrap_or(PeerState::Alive))
-            })
+            .map(move |node| (node, self.state_seen_by(node, id)))
+    }
+
+    /// Returns the state of `id` that `observer` has published. A member that the observer does not
+    /// mention counts as alive.
+    fn state_seen_by(&self, observer: NodeId, id: NodeId) -> PeerState {
+        match self.gossip.record_of(observer, &NodeRecordKey::Views) {
+            Some(NodeRecord::Views(views)) => views.get(&id).copied().unwrap_or(PeerState::Alive),
+            _ => PeerState::Alive,
+        }
     }
 
     /// Returns every specified agent, ordered by the names of the specifications, with a row per
@@ -336,9 +352,11 @@ impl Node {
     pub fn agents(&self) -> Vec<AgentView> {
         let candidates = self.supervision.candidates(self.local_view());
         let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
+
         self.specs()
             .flat_map(|spec| spec.instances())
-            .filter_map(|name| Some(self.agent_view(&desired_state(&self.gossip, &name)?, inputs)))
+            .filter_map(|name| desired_state(&self.gossip, &name))
+            .map(|desired| self.agent_view(&desired, inputs))
             .collect()
     }
 
@@ -347,20 +365,20 @@ impl Node {
     pub fn agent(&self, name: &Name) -> Option<AgentView> {
         let desired = desired_state(&self.gossip, name)?;
         let candidates = self.supervision.candidates(self.local_view());
-        Some(
-            self.agent_view(
-                &desired,
-                self.supervision.decision_inputs(self.local_view(), &candidates),
-            ),
-        )
+        let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
+
+        Some(self.agent_view(&desired, inputs))
     }
 
     /// Returns the specification of an agent, which the replicas of an agent share; `None` if the
     /// agent is unknown.
     #[must_use]
     pub fn spec(&self, name: &Name) -> Option<&Arc<AgentSpec>> {
-        let of_replica = || desired_state(&self.gossip, name).map(|desired| desired.spec);
-        stored_agent(&self.gossip, name).map(|(spec, _)| spec).or_else(of_replica)
+        match stored_agent(&self.gossip, name) {
+            Some((spec, _)) => Some(spec),
+            // A replica has no specification under its own name.
+            None => desired_state(&self.gossip, name).map(|desired| desired.spec),
+        }
     }
 
     /// Returns the longest stop timeout of the agents on this node.
@@ -372,14 +390,29 @@ impl Node {
     fn agent_view(&self, desired: &DesiredState<'_>, inputs: DecisionInputs<'_>) -> AgentView {
         let DesiredState { name, spec, intent } = desired;
         let holder = inputs.holder(name);
+        let host = holder.map(|(node, _)| node);
         let status = holder.map(|(_, status)| status);
-        let waiting_reasons =
-            inputs.waiting_reasons(desired, self.supervision.may_place(self.local_view()));
+        let is_remote = host.is_some_and(|node| node != self.me);
+
+        // An agent whose start has failed everywhere has no host, and thus no status. The failure
+        // then provides the phase and the last exit.
         let failure = if holder.is_none() { inputs.failure(desired) } else { None };
         let failed_at = failure.as_ref().map(|(at, _)| *at);
         let failed_exit = failure.as_ref().map(|(_, exit)| exit);
+        let phase = match status {
+            Some(status) => Some(status.phase),
+            None if failure.is_some() => Some(AgentPhase::Failed),
+            None => None,
+        };
+        let last_exit = match status {
+            Some(status) => status.last_exit.clone(),
+            None => failed_exit.cloned(),
+        };
+
+        let waiting_reasons =
+            inputs.waiting_reasons(desired, self.supervision.may_place(self.local_view()));
         let (health, health_note) = self.health(desired, inputs, &waiting_reasons, failed_exit);
-        let is_remote = holder.is_some_and(|(node, _)| node != self.me);
+
         AgentView {
             id: name.clone(),
             kind: spec.kind(),
@@ -394,23 +427,18 @@ impl Node {
             health,
             health_note,
             takeover: None,
-            phase: status.map(|status| status.phase).or(failed_at.map(|_| AgentPhase::Failed)),
+            phase,
             since: status.map(|status| status.since).or(failed_at),
-            node: holder.map(|(node, _)| node),
+            node: host,
             moving_to: self.supervision.migration_target(&spec.name, self.local_view()),
             pin: intent.pin,
             owner: intent.owner,
             restarts: status.map_or(0, |status| status.restarts),
-            last_exit: status
-                .and_then(|status| status.last_exit.clone())
-                .or(failure.map(|(_, exit)| exit)),
+            last_exit,
             last_exit_at: status.and_then(|status| status.last_exit_at).or(failed_at),
-            replica_of: (spec.name != *name).then(|| spec.name.clone()),
+            replica_of: if spec.name == *name { None } else { Some(spec.name.clone()) },
             waiting: waiting_reasons.iter().map(|reason| inputs.sentence(reason)).collect(),
-            data: spec
-                .data
-                .as_ref()
-                .and_then(|_| self.data_view(name, holder.map(|(node, _)| node))),
+            data: if spec.data.is_some() { self.data_view(name, host) } else { None },
             unprotected: self.unprotected_places(spec, name),
             group: spec.group.clone(),
             depends_on: spec.depends_on.iter().map(|dependency| dependency.on.clone()).collect(),
@@ -422,20 +450,25 @@ impl Node {
     fn data_view(&self, name: &Name, holder: Option<NodeId>) -> Option<DataView> {
         let lineage = Lineage::of(name, self.local_view());
         let head = lineage.head()?;
-        let other_records = lineage.present().filter(|(node, _)| Some(*node) != holder);
-        let copies = other_records.flat_map(|(_, record)| record.intact_tips());
-        let copies = copies.filter(|tip| head.version.descends_from(&tip.version));
-        let snapshot =
-            copies.min_by_key(|tip| head.version.work_beyond(&tip.version)).unwrap_or(head);
+
+        // Among the copies that lead up to the head, the newest lacks the least work.
+        let snapshot = lineage
+            .present()
+            .filter(|(node, _)| Some(*node) != holder)
+            .flat_map(|(_, record)| record.intact_tips())
+            .filter(|tip| head.version.descends_from(&tip.version))
+            .min_by_key(|tip| head.version.work_beyond(&tip.version))
+            .unwrap_or(head);
         let nodes = lineage
             .intact_copies(&snapshot.version)
             .filter(|member| Some(*member) != holder)
             .collect();
+
         let SnapshotFiles { content, size, .. } = snapshot.files;
         Some(DataView { content, nodes, taken: snapshot.taken, size, pause_us: snapshot.pause_us })
     }
 
-    /// Returns the agents, also removed ones, of which a member reports data.
+    /// Returns the agents of which a member reports data, including removed agents.
     #[must_use]
     pub fn data_names(&self) -> Vec<Name> {
         self.data.names().cloned().collect()
@@ -472,7 +505,8 @@ impl Node {
         self.data.revision(name)
     }
 
-    /// Returns `true` if a member may read the data folder of an agent: as an operator, or to run the agent.
+    /// Returns `true` if a member may read the data folder of an agent: as an operator, or to run
+    /// the agent.
     #[must_use]
     pub fn may_read_data(&self, agent: &Name, member: NodeId) -> bool {
         self.role_of(member) >= Some(Role::Operator)
@@ -500,12 +534,16 @@ impl Node {
     #[must_use]
     pub fn preview_agent(&self, spec: AgentSpec, pin: Option<NodeId>) -> PlacementView {
         let previous_intent = intent_of(&self.gossip, &spec.name);
-        let home = previous_intent.and_then(|intent| intent.pin).unwrap_or(self.me);
-        let previous = self.spec(&spec.name).map(|previous| &**previous);
-        let pin = pin.or(spec.needed_home(previous).map(|(node, _)| node));
-        let pin = pin.or((!spec.pinning_places().is_empty()).then_some(home));
-        let generation =
-            previous_intent.map_or(0, |previous_intent| previous_intent.generation + 1);
+        let previous_spec = self.spec(&spec.name).map(|previous| &**previous);
+        let generation = previous_intent.map_or(0, |intent| intent.generation + 1);
+
+        // Unless the user names a node, an agent that needs local files goes where they are.
+        let mut pin = pin.or(spec.needed_home(previous_spec).map(|(node, _)| node));
+        if pin.is_none() && !spec.pinning_places().is_empty() {
+            let previous_pin = previous_intent.and_then(|intent| intent.pin);
+            pin = Some(previous_pin.unwrap_or(self.me));
+        }
+
         let intent = Intent {
             run: true,
             generation,
@@ -524,23 +562,13 @@ impl Node {
         let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
         let explanation = inputs.explain(desired, self.supervision.may_place(self.local_view()));
         let holder = inputs.holder(&desired.name).map(|(node, _)| node);
-        let view = |rating: NodeRating| CandidateView {
-            node: rating.node,
-            name: inputs.candidate(rating.node).map_or_else(String::new, PlacementCandidate::title),
-            score: rating
-                .excluded
-                .is_empty()
-                .then(|| u32::try_from(rating.rating.max(0)).unwrap_or(u32::MAX)),
-            ask: inputs.auction_ask(desired, rating.node),
-            colocated_replicas: rating.replicas,
-            excluded: rating.excluded.iter().map(ToString::to_string).collect(),
-            hosts: holder == Some(rating.node),
-            terms: (inputs.rating_terms(desired, rating.node).into_iter())
-                .chain(rating.is_last_choice.then(|| "portable: last choice".to_owned()))
-                .collect(),
-        };
+
         PlacementView {
-            candidates: explanation.candidates.into_iter().map(view).collect(),
+            candidates: explanation
+                .candidates
+                .iter()
+                .map(|rating| candidate_view(rating, desired, holder, inputs))
+                .collect(),
             waiting: explanation.hold_reasons.iter().map(|hold| inputs.sentence(hold)).collect(),
         }
     }
@@ -552,25 +580,33 @@ impl Node {
         self.roster.role(node)?;
         let candidates = self.supervision.candidates(self.local_view());
         let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
-        let view = |target: FailoverTarget| FailoverTargetView {
-            agent: target.name,
-            to: target.to,
-            waiting: target.hold_reasons.iter().map(|reason| inputs.sentence(reason)).collect(),
-        };
-        let mut targets: Vec<_> = inputs.failover_targets(node).into_iter().map(view).collect();
-        for target in targets.iter_mut().filter(|target| target.to.is_some()) {
-            if !self.has_copy(&target.agent, node) {
-                target.to = None;
-                target.waiting = vec!["no other computer that is on has its data yet".to_owned()];
-            } else if target.to.take_if(|to| !self.has_images(&target.agent, *to)).is_some() {
-                target.waiting = vec!["the next computer does not have its images yet".to_owned()];
+
+        let mut targets = Vec::new();
+        for FailoverTarget { name, mut to, hold_reasons, .. } in inputs.failover_targets(node) {
+            let mut waiting: Vec<String> =
+                hold_reasons.iter().map(|reason| inputs.sentence(reason)).collect();
+
+            // The node that placement picks is of no use without the data and the images.
+            if let Some(target) = to {
+                if !self.has_copy(&name, node) {
+                    to = None;
+                    waiting = vec!["no other computer that is on has its data yet".to_owned()];
+                } else if !self.has_images(&name, target) {
+                    to = None;
+                    waiting = vec!["the next computer does not have its images yet".to_owned()];
+                }
             }
+
+            targets.push(FailoverTargetView { agent: name, to, waiting });
         }
+
+        // Data at risk overrides whatever was found above.
         for DataAtStake { agent, text, .. } in self.data_at_stake(&Operation::Retire(node)) {
             targets.retain(|target| target.agent != agent);
             let waiting = vec![format!("Data at risk. {text}")];
             targets.push(FailoverTargetView { agent, to: None, waiting });
         }
+
         targets.sort_by(|a, b| a.agent.cmp(&b.agent));
         Some(targets)
     }
@@ -608,7 +644,8 @@ impl Node {
         self.migration.hand_off_target(name)
     }
 
-    /// Returns the default role of the next member.
+    /// Returns the default role of the next member: admin until the cluster has two, so that it
+    /// survives the loss of either.
     pub(super) fn default_role(&self) -> Role {
         if self.admin_count() < 2 { Role::Admin } else { Role::Operator }
     }
@@ -620,6 +657,42 @@ impl Node {
     pub(super) fn local_view(&self) -> LocalView<'_> {
         local_view!(self)
     }
+}
+
+/// Explains how a node rates for an agent that `holder` hosts at present.
+fn candidate_view(
+    rating: &NodeRating,
+    desired: &DesiredState<'_>,
+    holder: Option<NodeId>,
+    inputs: DecisionInputs<'_>,
+) -> CandidateView {
+    let score = if rating.excluded.is_empty() {
+        Some(u32::try_from(rating.rating.max(0)).unwrap_or(u32::MAX))
+    } else {
+        None
+    };
+
+    let mut terms = inputs.rating_terms(desired, rating.node);
+    if rating.is_last_choice {
+        terms.push("portable: last choice".to_owned());
+    }
+
+    CandidateView {
+        node: rating.node,
+        name: inputs.candidate(rating.node).map(PlacementCandidate::title).unwrap_or_default(),
+        score,
+        ask: inputs.auction_ask(desired, rating.node),
+        colocated_replicas: rating.replicas,
+        excluded: rating.excluded.iter().map(ToString::to_string).collect(),
+        hosts: holder == Some(rating.node),
+        terms,
+    }
+}
+
+/// Returns a percentile of the round trips to a peer, in microseconds; zero before the first.
+fn round_trip_us(peer: &Peer, percentile: usize) -> u32 {
+    let span = peer.round_trip(percentile).unwrap_or_default();
+    u32::try_from(span.as_micros()).unwrap_or(u32::MAX)
 }
 
 fn displayed_state(state: PeerState) -> NodeState {
@@ -638,12 +711,15 @@ fn without_contents(runtime: &Runtime) -> Runtime {
     match runtime {
         Runtime::Builtin { .. } | Runtime::Endpoint { .. } | Runtime::Project(_) => runtime.clone(),
         Runtime::Program(program) => {
-            let strip = |spec_file: &SpecFile| SpecFile {
-                path: spec_file.path.clone(),
-                contents: Arc::from([]),
-                executable: spec_file.executable,
-            };
-            let files = program.files.iter().map(strip).collect();
+            let files = program
+                .files
+                .iter()
+                .map(|file| SpecFile {
+                    path: file.path.clone(),
+                    contents: Arc::from([]),
+                    executable: file.executable,
+                })
+                .collect();
             Runtime::Program(Program { files, ..program.clone() })
         }
     }

@@ -1,4 +1,9 @@
 //! Restores, puts and exports: their preconditions, progress and problems.
+//!
+//! A *replacement* exchanges the files in an agent's data folder. An operator orders it through a
+//! shared value, and one member, the *executor*, carries it out. The shell asks the queries here
+//! before and during such a command. Most of them read the *lineage* of the data: the ancestry of
+//! the snapshots that the members have published.
 
 use std::time::Duration;
 
@@ -36,15 +41,17 @@ impl Node {
     pub fn data_lag(&self, name: &Name) -> Option<String> {
         let lineage = Lineage::of(name, self.local_view());
         let computer = |node| name_of(&self.gossip, node).unwrap_or("its computer");
+
         if let DataGate::Awaits(node) = lineage.gate() {
             return Some(format!("{} is not reachable, and may have later files", computer(node)));
         }
 
+        // Look for a node that works in the current folder, but has no current snapshot of it.
         let (node, record) = lineage.present().find(|(_, record)| {
-            let folder = record.folder.as_ref().filter(|folder| folder.is_open());
-            record.current.is_none()
-                && folder.is_some_and(|folder| lineage.is_current(&folder.version))
+            let Some(folder) = &record.folder else { return false };
+            folder.is_open() && record.current.is_none() && lineage.is_current(&folder.version)
         })?;
+
         Some(match &record.failure {
             Some(reason) => format!("snapshots fail on {}: {reason}", computer(node)),
             None => format!("{} has taken no recent snapshot", computer(node)),
@@ -67,7 +74,7 @@ impl Node {
     #[must_use]
     pub fn present_data_holder(&self, name: &Name) -> Option<NodeId> {
         let holder = Lineage::of(name, self.local_view()).holder()?.node;
-        self.membership.is_present(holder).then_some(holder)
+        if self.membership.is_present(holder) { Some(holder) } else { None }
     }
 
     /// Returns `true` if another node, present or not, has used the folder of an agent last.
@@ -89,9 +96,10 @@ impl Node {
     pub fn has_heard_of(&self, name: &Name, member: NodeId, version: &Version) -> bool {
         let lineage = Lineage::of(name, self.local_view());
         lineage.present().filter(|(node, _)| *node == member).any(|(_, record)| {
-            let folder = record.folder.iter().map(|folder| &folder.version);
-            let mut published = record.tips.iter().map(|tip| &tip.version).chain(folder);
-            published.any(|other| other.descends_from(version))
+            let is_in_snapshot = record.tips.iter().any(|tip| tip.version.descends_from(version));
+            let is_in_folder =
+                record.folder.as_ref().is_some_and(|folder| folder.version.descends_from(version));
+            is_in_snapshot || is_in_folder
         })
     }
 
@@ -105,10 +113,6 @@ impl Node {
 
     fn replacement_problem(&self, name: &Name) -> Option<ProblemView> {
         let (stamp, record) = replacement_of(&self.gossip, name)?;
-        let problem = |text: String| {
-            ProblemView::new(ProblemKind::OperationFailed, Subject::Agent(name.clone()), text)
-                .remedy(Remedy::view_snapshots(name))
-        };
 
         let text = match record {
             ReplacementRecord::Failed { id: Some(_), reason } => {
@@ -120,11 +124,12 @@ impl Node {
             ReplacementRecord::Ordered(order) if !self.membership.is_present(order.executor) => {
                 let computer = name_of(&self.gossip, order.executor).unwrap_or("A computer");
                 let text = format!("{computer} was lost while it replaced the files of {name}");
+
                 let may_return = self.roster.role(order.executor).is_some();
                 if may_return && !has_lapsed(order, &Lineage::of(name, self.local_view())) {
                     let detail =
                         "It continues when it is back, unless another computer takes over.";
-                    return Some(problem(text).detail(detail));
+                    return Some(operation_problem(name, text).detail(detail));
                 }
                 text
             }
@@ -132,8 +137,17 @@ impl Node {
         };
 
         let age = self.now.wall.since(stamp.wall);
-        let problem = problem(text).detail("Repeat the command if you still want it.");
-        let problem = if age < WARNING_TIME { problem } else { problem.quiet() };
-        (age < NOTICE_TIME).then_some(problem)
+        if age >= NOTICE_TIME {
+            return None;
+        }
+
+        let problem =
+            operation_problem(name, text).detail("Repeat the command if you still want it.");
+        Some(if age < WARNING_TIME { problem } else { problem.quiet() })
     }
+}
+
+fn operation_problem(name: &Name, text: String) -> ProblemView {
+    ProblemView::new(ProblemKind::OperationFailed, Subject::Agent(name.clone()), text)
+        .remedy(Remedy::view_snapshots(name))
 }

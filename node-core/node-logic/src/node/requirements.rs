@@ -1,4 +1,8 @@
 //! Requirements of agents that this node checks beforehand, and the result of those checks.
+//!
+//! A *requirement* is a program, folder or image that an agent needs on its computer. The shell
+//! checks the requirements that this module lists, and reports the unmet ones. The node publishes
+//! them, so that placement can avoid this node without trying a start here.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -25,62 +29,78 @@ use crate::{
 const MAX_UNMET_LEN: usize = 32 << 10;
 
 impl Node {
-    /// Returns the requirements to check: those of the agents that should run, and may run here,
-    /// and the free space for those that do.
+    /// Returns the requirements to check: the needs of each agent that should run and may run here,
+    /// and the free space for each agent that does run here.
     #[must_use]
     pub fn requirements(&self) -> BTreeSet<Requirement> {
         let mut requirements = BTreeSet::new();
         for spec in specs(&self.gossip) {
             let needed = self.open_requirements(spec);
-            let is_wanted = |name: Name| {
-                desired_state(&self.gossip, &name)
-                    .is_some_and(|desired| desired.intent.run && self.may_check(&desired))
-            };
-            if !needed.is_empty() && spec.instances().any(is_wanted) {
+            if !needed.is_empty() && spec.instances().any(|name| self.is_wanted_here(&name)) {
                 requirements.extend(needed);
             }
         }
 
         let hosted = self.gossip.agents_of(self.me).filter_map(|(name, _)| self.spec(name));
         requirements.extend(hosted.flat_map(|spec| spec.space_requirements()));
+
         requirements.retain(|requirement| requirement.applies_to(self.me));
         requirements
+    }
+
+    /// Returns `true` if an agent should run, and this node would run it.
+    fn is_wanted_here(&self, name: &Name) -> bool {
+        desired_state(&self.gossip, name)
+            .is_some_and(|desired| desired.intent.run && self.may_check(&desired))
+    }
+
+    /// Returns the desired state of an agent, or of its first replica.
+    fn desired_first_instance(&self, name: &Name) -> Option<DesiredState<'_>> {
+        let instance = self.spec(name)?.instances().next()?;
+        desired_state(&self.gossip, &instance)
     }
 
     /// Returns the requirements of one agent, replica or replicated agent; none unless it may run
     /// here.
     #[must_use]
     pub fn requirements_of(&self, name: &Name) -> Vec<Requirement> {
-        let instance = self.spec(name).and_then(|spec| spec.instances().next());
-        let desired = instance.and_then(|instance| desired_state(&self.gossip, &instance));
-        let desired = desired.filter(|desired| self.may_check(desired));
-        let all = desired.into_iter().flat_map(|desired| self.open_requirements(desired.spec));
-        all.filter(|requirement| requirement.applies_to(self.me)).collect()
+        let Some(desired) = self.desired_first_instance(name) else { return Vec::new() };
+        if !self.may_check(&desired) {
+            return Vec::new();
+        }
+
+        let mut requirements = self.open_requirements(desired.spec);
+        requirements.retain(|requirement| requirement.applies_to(self.me));
+        requirements
     }
 
     /// Returns the node that an agent prefers, which has the folders that the agent mounts.
     #[must_use]
     pub fn preferred_node(&self, name: &Name) -> Option<NodeId> {
-        stored_agent(&self.gossip, name)?.1.pin
+        let (_, intent) = stored_agent(&self.gossip, name)?;
+        intent.pin
     }
 
     /// Returns the specification of an agent, if this node would run it after an edit by `editor`.
     #[must_use]
     pub fn spec_to_check(&self, name: &Name, editor: NodeId) -> Option<AgentSpec> {
-        let instance = self.spec(name)?.instances().next()?;
-        let mut desired = desired_state(&self.gossip, &instance)?;
+        let mut desired = self.desired_first_instance(name)?;
         desired.intent.owner = editor;
-        self.may_check(&desired).then(|| AgentSpec::clone(desired.spec))
+        if !self.may_check(&desired) {
+            return None;
+        }
+
+        Some(AgentSpec::clone(desired.spec))
     }
 
     /// Returns `true` if this node would run the program of an agent. A check tells the cluster
     /// whether a path exists, so it needs the same consent as a start.
     pub(super) fn may_check(&self, desired: &DesiredState<'_>) -> bool {
+        let Some(summary) = summary_of(&self.gossip, self.me) else { return false };
+
         self.roster.role(self.me) >= Some(Role::Worker)
-            && summary_of(&self.gossip, self.me).is_some_and(|summary| {
-                placement::is_suitable(desired.spec, summary)
-                    && placement::is_permitted(desired.spec, &desired.intent, self.me, summary)
-            })
+            && placement::is_suitable(desired.spec, summary)
+            && placement::is_permitted(desired.spec, &desired.intent, self.me, summary)
     }
 
     /// Returns `true` for a project on a `host` whose container engine does not answer.
@@ -92,14 +112,19 @@ impl Node {
 
     /// Publishes the unmet requirements, if they have changed.
     pub(super) fn on_unmet(&mut self, mut unmet: UnmetRequirements) {
+        // The record must fit into one gossip message.
         let mut room = MAX_UNMET_LEN;
         unmet.retain(|requirement, cause| {
-            let entry = wire::to_bytes(&(requirement, &*cause)).ok();
-            let rest = entry.and_then(|entry| room.checked_sub(entry.len()));
-            room = rest.unwrap_or(room);
-            rest.is_some()
+            let Ok(entry) = wire::to_bytes(&(requirement, &*cause)) else { return false };
+            if entry.len() > room {
+                return false;
+            }
+
+            room -= entry.len();
+            true
         });
-        let unmet = (!unmet.is_empty()).then_some(unmet);
+
+        let unmet = if unmet.is_empty() { None } else { Some(unmet) };
         if unmet.as_ref() != unmet_of(&self.gossip, self.me) {
             let record = unmet.map(|unmet| NodeRecord::Unmet(Arc::new(unmet)));
             self.out.publish_record(NodeRecordKey::Unmet, record);
@@ -117,7 +142,11 @@ pub(super) fn no_failover_problem(
     let Some(HoldReason::OnlyOn { causes, .. }) = inputs.only_host(desired, host) else {
         return None;
     };
-    let name = desired.spec.instances().next().filter(|first| *first == desired.name)?;
+    let name = desired.spec.instances().next()?;
+    if name != desired.name {
+        return None;
+    }
+
     let host = inputs.candidate(host)?.title();
     let text = format!("{} can only run on {host}", desired.spec.name);
     let problem = ProblemView::new(ProblemKind::NoFailover, Subject::Agent(name.clone()), text)

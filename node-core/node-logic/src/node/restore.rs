@@ -1,4 +1,7 @@
 //! Initial state of a node: identity and persisted data.
+//!
+//! The node can neither read a disk nor inspect its machine. The shell does both at every start,
+//! and passes the result to `Node::new` as a [`Restore`].
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -32,6 +35,7 @@ pub struct Restore {
     pub default_name: String,
     /// Data on disk, with an incarnation greater than all before.
     pub stored: StoredState,
+    /// Limits on the age and the size of the stored events.
     pub retention: Retention,
     pub machine: Machine,
     pub pairing: PairingSettings,
@@ -55,6 +59,7 @@ pub struct StoredState {
     /// Time and counter at which this node began to write CRDT counters and variables in its
     /// cluster; `None` before the first write.
     pub writes_since: Option<(Wall, u32)>,
+    /// Variables that only this node stores.
     pub locals: Vec<(Name, LocalVariable)>,
     /// Ranges of the events, by origin.
     pub event_extents: BTreeMap<NodeId, SeqRange>,
@@ -71,6 +76,7 @@ pub struct StoredState {
 /// Machine of a node.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Machine {
+    /// Version of Covey.
     pub version: String,
     /// `linux`, `macos`, `windows`.
     pub os: String,
@@ -117,14 +123,24 @@ impl Default for Machine {
 }
 
 impl StoredState {
-    /// Returns the time of the latest stamp on disk. Events of the Raft log are left out, because
-    /// they carry the time of their proposer and do not take part in the order of the hybrid clock.
-    /// So are the stamps that the clock does not follow.
+    /// Returns the time of the latest stamp on disk, from which the hybrid clock continues.
+    ///
+    /// Events of the Raft log are left out, because they carry the time of their proposer and do
+    /// not take part in the order of the hybrid clock. Stamps that are too far ahead for the clock
+    /// to follow are left out too.
     pub(super) fn latest_time(&self, now: Wall) -> Wall {
-        let shared = self.shared.iter().map(|write| write.stamp.wall);
-        let events = self.events.iter().filter(|event| !event.payload.is_cluster_change());
-        let times = shared.chain(events.map(|event| event.stamp.wall));
-        times.filter(|time| time.since(now) <= Clock::MAX_FOLLOWED_LEAD).max().unwrap_or_default()
+        let write_times = self.shared.iter().map(|write| write.stamp.wall);
+        let event_times = self
+            .events
+            .iter()
+            .filter(|event| !event.payload.is_cluster_change())
+            .map(|event| event.stamp.wall);
+
+        write_times
+            .chain(event_times)
+            .filter(|time| time.since(now) <= Clock::MAX_FOLLOWED_LEAD)
+            .max()
+            .unwrap_or_default()
     }
 }
 

@@ -1,4 +1,8 @@
 //! Secrets of agents: values for the agents of this node, and transfer to another cluster.
+//!
+//! A secret is stored encrypted on every member, but only its *audience* can open it. The crate's
+//! `secrets` module does the encryption. This module applies the node's private key, and retries
+//! the agents that waited for a secret.
 
 use std::sync::Arc;
 
@@ -20,6 +24,13 @@ use crate::{
     secrets::{self, Envelope, MissingSecret, SecretValues, SecretView},
     supervision::{AgentOrder, Supervision, needs_restart, stored_agent},
 };
+
+/// Decrypted secret of this node's user, on its way into another cluster.
+pub(super) struct OwnSecret {
+    pub(super) name: SecretName,
+    value: SecretValue,
+    audience: Audience,
+}
 
 impl Node {
     /// Takes fresh randomness of the operating system for the keys of the next step.
@@ -52,20 +63,22 @@ impl Node {
         &self,
         names: &[SecretName],
     ) -> Result<Vec<(SecretName, SecretValue)>, MissingSecret> {
-        let open = |name: &SecretName| {
-            let values = self.secret_values(name);
-            values
-                .map(|values| (name.clone(), values.present))
-                .ok_or_else(|| MissingSecret(name.clone()))
-        };
-        names.iter().map(open).collect()
+        let mut opened = Vec::new();
+        for name in names {
+            let values = self.secret_values(name).ok_or_else(|| MissingSecret(name.clone()))?;
+            opened.push((name.clone(), values.present));
+        }
+        Ok(opened)
     }
 
     /// Returns the present and the previous value of a secret; `None` if this node cannot read it.
     #[must_use]
     pub fn secret_values(&self, name: &SecretName) -> Option<SecretValues> {
-        let is_denied = self.local_view().secret_rights().denies_reading(name, self.me);
-        secrets::open_values(name, &self.key, &self.gossip).filter(|_| !is_denied)
+        if self.local_view().secret_rights().denies_reading(name, self.me) {
+            return None;
+        }
+
+        secrets::open_values(name, &self.key, &self.gossip)
     }
 
     /// Executes [`Command::SetSecret`](crate::Command::SetSecret).
@@ -106,6 +119,9 @@ impl Node {
             let order = AgentOrder::update(*spec, &self.gossip)?;
             self.start_agent(actor, order)?;
         }
+
+        // An instance gets its secrets at its start, so it needs a restart if the update does not
+        // replace it anyway.
         if intent.run && keeps_instances {
             self.run_supervision(actor, name, Supervision::restart_agent)?;
         }
@@ -121,8 +137,9 @@ impl Node {
 
     /// Retries an agent that lacked a secret at its start, if the secret has arrived meanwhile.
     pub(super) fn on_failed_start(&mut self, name: &Name, error: &str) {
-        let spec = self.spec(name).cloned();
-        for secret in spec.iter().flat_map(|spec| &spec.secrets) {
+        let Some(spec) = self.spec(name).cloned() else { return };
+
+        for secret in &spec.secrets {
             if MissingSecret(secret.clone()).to_string() == error {
                 self.on_secret(secret);
             }
@@ -134,6 +151,7 @@ impl Node {
         let mut names = secrets::exposed(self.local_view());
         names.retain(|name| !ProjectDocument::is_part(name));
         let (first, others) = names.split_first()?;
+
         let text = match others.len() {
             0 => format!("The secret {first} should be changed"),
             count => format!("The secret {first} and {count} more should be changed"),
@@ -145,32 +163,32 @@ impl Node {
     }
 
     /// Returns the secrets of this node's user, which are transferred to another cluster.
-    pub(super) fn own_secrets(&self) -> Vec<(SecretName, SecretValue, Audience)> {
-        let all_secrets = secrets::views(self.local_view());
-        let own_secrets = all_secrets.into_iter().filter(|secret| secret.owner == self.me);
+    pub(super) fn own_secrets(&self) -> Vec<OwnSecret> {
+        let mut own_secrets = Vec::new();
+        for SecretView { name, owner, audience, .. } in secrets::views(self.local_view()) {
+            if owner == self.me
+                && let Some(value) = secrets::open(&name, &self.key, &self.gossip)
+            {
+                own_secrets.push(OwnSecret { name, value, audience });
+            }
+        }
         own_secrets
-            .filter_map(|SecretView { name, audience, .. }| {
-                let value = secrets::open(&name, &self.key, &self.gossip)?;
-                Some((name, value, audience))
-            })
-            .collect()
     }
 
     /// Writes the transferred secrets to the new cluster with the oldest possible stamp, so that
     /// existing secrets of the same name win.
-    pub(super) fn import_secrets(
-        &mut self,
-        now: Now,
-        imported: &[(SecretName, SecretValue, Audience)],
-    ) {
+    pub(super) fn import_secrets(&mut self, now: Now, imported: &[OwnSecret]) {
         let oldest_stamp = Stamp { wall: Wall(0), counter: 0, node: self.me };
-        for (name, value, audience) in imported {
+
+        for OwnSecret { name, value, audience } in imported {
             let readers = std::iter::once(self.me);
             let values = SecretValues::after(None, value.clone());
             let sealed = secrets::seal(self.me, now.wall, name, &values, readers, &mut self.out);
-            let audience = SharedValue::SecretReaders(Arc::new(audience.clone()));
-            let audience = (SharedKey::SecretReaders(name.clone(), self.me), audience);
-            for (key, value) in std::iter::once(audience).chain(sealed) {
+
+            let readers_key = SharedKey::SecretReaders(name.clone(), self.me);
+            let readers_value = SharedValue::SecretReaders(Arc::new(audience.clone()));
+            self.gossip.adopt(now, readers_key, oldest_stamp, readers_value, &mut self.out);
+            for (key, value) in sealed {
                 self.gossip.adopt(now, key, oldest_stamp, value, &mut self.out);
             }
         }

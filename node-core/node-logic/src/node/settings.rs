@@ -8,18 +8,24 @@ use crate::{event_store::Retention, node::Node};
 impl Node {
     /// Applies new settings.
     pub(super) fn on_settings(&mut self, now: Now, values: Values) {
+        // The other members need these three settings for placement.
         let weight = u8::try_from(values.weight).unwrap_or(u8::MAX);
-        let placement_settings = (weight, values.max_agents, values.market_ask);
-        let machine = &mut self.machine;
-        if (machine.weight, machine.max_agents, machine.ask) != placement_settings {
-            (machine.weight, machine.max_agents, machine.ask) = placement_settings;
+        let has_placement_changed = self.machine.weight != weight
+            || self.machine.max_agents != values.max_agents
+            || self.machine.ask != values.market_ask;
+        if has_placement_changed {
+            self.machine.weight = weight;
+            self.machine.max_agents = values.max_agents;
+            self.machine.ask = values.market_ask;
             self.publish_summary();
         }
+
         let retention =
             Retention { age: values.event_age, bytes: u64::from(values.event_mib) << 20 };
         if self.events.retention() != retention {
             self.events.on_retention(now, retention);
         }
+
         let is_renamed = self.settings.cluster_name != values.cluster_name;
         self.settings = values;
         if is_renamed {

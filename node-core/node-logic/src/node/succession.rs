@@ -39,25 +39,34 @@ impl Node {
     /// Returns the state of the succession of admins.
     #[must_use]
     pub fn succession(&self) -> SuccessionView {
-        let shared = self.gossip.shared();
-        let own_link = self.profile.certificate.succession();
-        let lacks_own_link = |node: NodeId| {
-            let certificate = match shared.get(&SharedKey::Member(node)) {
-                Some(SharedValue::Member(certificate)) => Some(&**certificate),
-                Some(_) | None => None,
-            };
-            let mut accepted = successors_of(shared, node).iter().chain(certificate);
-            own_link.is_some_and(|link| accepted.all(|chain| !chain.links.contains(link)))
-        };
-        let others = self.roster.iter().filter(|(_, role)| *role < Role::Admin);
         SuccessionView {
             is_possible: self.present_admin().is_none(),
             claimants: self.claimants().collect(),
-            unconfirmed: others
-                .map(|(node, _)| node)
-                .filter(|node| lacks_own_link(*node))
-                .collect(),
+            unconfirmed: self.unconfirmed_members(),
         }
+    }
+
+    /// Returns the members, other than admins, that have not accepted this node as a successor.
+    fn unconfirmed_members(&self) -> Vec<NodeId> {
+        let Some(own_link) = self.profile.certificate.succession() else { return Vec::new() };
+
+        let mut unconfirmed = Vec::new();
+        for (node, role) in self.roster.iter() {
+            if role >= Role::Admin {
+                continue;
+            }
+
+            // A member whose own certificate builds on the succession has accepted it too.
+            let has_accepted = successors_of(self.gossip.shared(), node)
+                .iter()
+                .chain(self.certificate_of(node))
+                .any(|certificate| certificate.links.contains(own_link));
+            if !has_accepted {
+                unconfirmed.push(node);
+            }
+        }
+
+        unconfirmed
     }
 
     /// Accepts `node`, which may be this node, as the successor of the admins.
@@ -69,17 +78,21 @@ impl Node {
         if let Some(admin) = self.present_admin() {
             return Err(SuccessionError::AdminPresent { admin });
         }
+
         let certificate = if node == self.me {
             self.claim(now)?
         } else {
-            let is_valid = |claim: &&Certificate| claim.verify(self.cluster(), now.wall).is_ok();
-            let claim = self.claim_of(node).filter(is_valid);
-            claim.cloned().ok_or(SuccessionError::NotClaimed { node })?
+            match self.claim_of(node) {
+                Some(claim) if claim.verify(self.cluster(), now.wall).is_ok() => claim.clone(),
+                _ => return Err(SuccessionError::NotClaimed { node }),
+            }
         };
+
         let mut successors = successors_of(self.gossip.shared(), self.me).to_vec();
         successors.push(certificate);
         let value = SharedValue::Successors(Arc::new(successors));
         self.gossip.share(now, SharedKey::Successors(self.me), value, &mut self.out);
+
         self.out.event_by(self.me, EventKind::RoleChanged { node, role: Role::Admin });
         self.on_roster(now);
         if node == self.me {
@@ -93,28 +106,34 @@ impl Node {
         if let Some(claimant) = self.claimants().find(|node| self.membership.is_present(*node)) {
             return Err(SuccessionError::AlreadyClaimed { claimant });
         }
+
         // The chain needs room for the succession, and for the link of a new member.
         let has_room = self.profile.certificate.links.len() + 2 <= Certificate::MAX_LINKS;
-        if !has_room || self.roster.revoked().role(&self.profile.certificate).is_none() {
+        let has_role = self.roster.revoked().role(&self.profile.certificate).is_some();
+        if !has_room || !has_role {
             return Err(SuccessionError::NotEligible);
         }
+
         let serial = limit_serial(self.gossip.shared(), self.me);
         let certificate = self.profile.certificate.with_succession(&self.key, serial);
         self.profile.certificate = certificate.clone();
         self.out.record(StoreRecord::Profile(self.profile.clone()));
+
         let value = SharedValue::Member(Arc::new(certificate.clone()));
         self.gossip.share(now, SharedKey::Member(self.me), value, &mut self.out);
         Ok(certificate)
     }
 
     /// Writes a limit for each earlier successor that has left. The limit shows future members that
-    /// its succession was accepted, and so that the members it admitted are valid.
+    /// its succession was accepted, and therefore that the members it admitted are valid.
     fn limit_departed_successors(&mut self, now: Now) {
         let revoked = self.roster.revoked();
-        let successors = revoked.successions().map(|link| link.node);
-        let departed: Vec<NodeId> = successors
+        let departed: Vec<NodeId> = revoked
+            .successions()
+            .map(|link| link.node)
             .filter(|node| revoked.has_left(*node) && !revoked.is_revoked(*node))
             .collect();
+
         for node in departed {
             self.write_revocation(now, node, Some(Role::Observer));
         }
@@ -123,10 +142,9 @@ impl Node {
     /// Returns an admin that is reachable, which may be this node, or that still has time to
     /// connect after the start of this node.
     fn present_admin(&self) -> Option<NodeId> {
-        let admins = self.roster.iter().filter(|(_, role)| *role == Role::Admin);
-        admins.map(|(node, _)| node).find(|node| {
-            self.membership.is_present(*node) || self.membership.is_awaited(self.now, *node)
-        })
+        self.roster.iter().filter(|(_, role)| *role == Role::Admin).map(|(node, _)| node).find(
+            |node| self.membership.is_present(*node) || self.membership.is_awaited(self.now, *node),
+        )
     }
 
     fn claimants(&self) -> impl Iterator<Item = NodeId> + '_ {
@@ -139,17 +157,22 @@ impl Node {
         let shared = self.gossip.shared();
         let certificate = successors_of(shared, node).last()?;
         let link = certificate.succession()?;
-        let is_open = link.node == node
-            && self.roster.role(node).is_some_and(|role| role < Role::Admin)
-            && link.serial == limit_serial(shared, node)
-            && self.roster.revoked().successions().all(|accepted| accepted != link);
-        is_open.then_some(certificate)
+
+        let is_own_claim = link.node == node;
+        let is_below_admin = self.roster.role(node).is_some_and(|role| role < Role::Admin);
+        let has_lapsed = link.serial != limit_serial(shared, node);
+        let is_accepted = self.roster.revoked().successions().any(|accepted| accepted == link);
+        if !is_own_claim || !is_below_admin || has_lapsed || is_accepted {
+            return None;
+        }
+
+        Some(certificate)
     }
 
     /// Returns a problem for each succession that this node's user has not confirmed.
     pub(super) fn succession_problems(&self, nodes: &[NodeView]) -> Vec<ProblemView> {
-        let claimants = nodes.iter().filter(|node| self.claim_of(node.id).is_some());
-        let problem = |node: &NodeView| {
+        let mut problems = Vec::new();
+        for node in nodes.iter().filter(|node| self.claim_of(node.id).is_some()) {
             let text = format!("{} has made itself an admin", node.name);
             let detail = if self.present_admin().is_some() {
                 "That does not count here, because the cluster has an admin. On the admin, change \
@@ -157,10 +180,11 @@ impl Node {
             } else {
                 "That counts here only if you confirm it. Do so only if all admins are lost."
             };
-            ProblemView::new(ProblemKind::AdminClaimed, Subject::Node(node.id), text)
-                .detail(detail)
-                .remedy(Remedy::view_succession())
-        };
-        claimants.map(problem).collect()
+
+            let problem = ProblemView::new(ProblemKind::AdminClaimed, Subject::Node(node.id), text);
+            problems.push(problem.detail(detail).remedy(Remedy::view_succession()));
+        }
+
+        problems
     }
 }

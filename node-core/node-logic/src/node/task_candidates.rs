@@ -1,4 +1,8 @@
 //! Candidates for tasks.
+//!
+//! A *task* is work for any agent with the required capabilities, and a *job* is one run of a
+//! command on a node. Their queues are in the cluster state, but running agents and loads are known
+//! only by gossip. This module therefore lists who could take the work of a queue.
 
 use covey_cluster_logic::tasks::{JobQueue, NodeLoad, Queue, TaskCandidate};
 use covey_types::{
@@ -10,12 +14,11 @@ use covey_types::{
 use crate::{
     name_registry::{NameQuery, NameState, NameTerm, NameView},
     node::Node,
-    supervision::{
-        desired_state,
-        placement::{PlacementCandidate, exclusions},
-        summary_of,
-    },
+    supervision::{desired_state, placement::exclusions, summary_of},
 };
+
+/// Maximum number of pages of the name index that are searched for candidates.
+const MAX_PAGES: usize = 10;
 
 impl Node {
     /// Returns the running agents that accept calls and have the capabilities of a queue, at most
@@ -29,26 +32,34 @@ impl Node {
         let required_count = required.len();
         let terms = vec![NameTerm::Capabilities { all: required }];
         let mut query = NameQuery { terms, after: None, limit: Some(NameQuery::MAX_LIMIT) };
+
         let mut candidates = Vec::new();
-        for _ in 0..10 {
+        for _ in 0..MAX_PAGES {
             let Ok(page) = self.registry().index().search(&query) else { break };
-            let running_agents = page.names.into_iter().filter(|name| {
-                name.state == NameState::Running
+
+            for name in page.names {
+                if name.state == NameState::Running
                     && self.spec(&name.id).is_none_or(|spec| spec.accepts_calls())
-            });
-            candidates.extend(running_agents.map(|name| self.task_candidate(name, required_count)));
+                {
+                    candidates.push(self.task_candidate(name, required_count));
+                }
+            }
+
             let Some(next) = page.next else { break };
             query.after = Some(next);
         }
+
         candidates
     }
 
-    /// Creates the candidate for an agent; `extra_capabilities` counts its capabilities beyond the required
-    /// ones.
+    /// Creates the candidate for an agent, of whose capabilities the task needs `required_count`.
     fn task_candidate(&self, name: NameView, required_count: usize) -> TaskCandidate {
         let extra_capabilities = name.capabilities.len().saturating_sub(required_count);
-        let concurrency = desired_state(&self.gossip, &name.id)
-            .map_or(Some(1), |desired| desired.spec.concurrency_limit());
+        let concurrency = match desired_state(&self.gossip, &name.id) {
+            Some(desired) => desired.spec.concurrency_limit(),
+            None => Some(1),
+        };
+
         TaskCandidate {
             agent: name.id,
             node: name.node,
@@ -64,22 +75,13 @@ impl Node {
     ///
     /// Each node takes as many jobs of one level as it has CPUs.
     fn job_candidates(&self, job: &JobQueue) -> Vec<TaskCandidate> {
-        let nodes = self.supervision.candidates(self.local_view());
-        let is_owner = |member: &&PlacementCandidate<'_>| {
-            job.is_from(member.node) && member.role >= Role::Operator
-        };
-        let Some(owner) = nodes.iter().find(is_owner).map(|member| member.node) else {
-            return Vec::new();
-        };
-        // Placement depends only on the isolation, so any folder stands for the jobs' paths.
-        let program = Program {
-            confinement: (job.isolation != Isolation::Unconfined).then(Confinement::default),
-            folder: (job.isolation == Isolation::SharedPaths).then(String::new),
-            ..Program::default()
-        };
-        let mut spec = AgentSpec::new(Name::from_node_id(owner), Runtime::Program(program));
-        spec.placement.labels.clone_from(&job.labels);
-        spec.secrets = job.secrets.iter().cloned().collect();
+        let members = self.supervision.candidates(self.local_view());
+        let submitter =
+            members.iter().find(|member| job.is_from(member.node) && member.role >= Role::Operator);
+        let Some(submitter) = submitter else { return Vec::new() };
+
+        let owner = submitter.node;
+        let spec = stand_in_spec(job, owner);
         let intent = Intent {
             run: true,
             generation: 0,
@@ -89,21 +91,26 @@ impl Node {
             data_set: DataSetId::default(),
             has_first_data: false,
         };
-        let eligible_nodes = nodes.iter().filter(|member| {
-            job.permits(member.node) && exclusions(&spec, &intent, member).is_empty()
-        });
-        let candidate = |node: NodeId| {
-            let summary = summary_of(&self.gossip, node)?;
-            Some(TaskCandidate {
+
+        let mut candidates = Vec::new();
+        for member in &members {
+            let node = member.node;
+            if !job.permits(node) || !exclusions(&spec, &intent, member).is_empty() {
+                continue;
+            }
+            let Some(summary) = summary_of(&self.gossip, node) else { continue };
+
+            candidates.push(TaskCandidate {
                 agent: Name::from_node_id(node),
                 node,
                 extra_capabilities: 0,
                 node_load: self.node_load(node),
                 ask: summary.ask,
                 concurrency: Some(summary.cpus.into()),
-            })
-        };
-        eligible_nodes.filter_map(|member| candidate(member.node)).collect()
+            });
+        }
+
+        candidates
     }
 
     /// Returns the latest published load of a node; `None` if unknown.
@@ -111,4 +118,21 @@ impl Node {
         let summary = summary_of(&self.gossip, node)?;
         Some(NodeLoad::from_machine_load(summary.load, summary.cpus, summary.memory_mib))
     }
+}
+
+/// Describes the jobs of a queue as an agent, so that the rules of placement apply to them.
+fn stand_in_spec(job: &JobQueue, owner: NodeId) -> AgentSpec {
+    let is_confined = job.isolation != Isolation::Unconfined;
+    let shares_paths = job.isolation == Isolation::SharedPaths;
+    let program = Program {
+        confinement: if is_confined { Some(Confinement::default()) } else { None },
+        // Placement depends only on the isolation, so any folder stands for the jobs' paths.
+        folder: if shares_paths { Some(String::new()) } else { None },
+        ..Program::default()
+    };
+
+    let mut spec = AgentSpec::new(Name::from_node_id(owner), Runtime::Program(program));
+    spec.placement.labels.clone_from(&job.labels);
+    spec.secrets = job.secrets.iter().cloned().collect();
+    spec
 }

@@ -1,4 +1,8 @@
 //! Certificate authority for HTTPS as a shared value, and the record of the holders of its key.
+//!
+//! Every member knows the authority, but only admins get its private key. A key cannot be taken
+//! back, so the cluster records who was given it, and asks for a new authority when one of these
+//! nodes is no longer an admin.
 
 use std::sync::Arc;
 
@@ -23,21 +27,28 @@ impl Node {
     #[must_use]
     pub fn tls_key_holders(&self) -> Vec<NodeId> {
         let Some(authority) = self.tls_authority() else { return Vec::new() };
-        let [first, last] =
-            [0, u8::MAX].map(|byte| SharedKey::TlsKeyHolder(authority.id, NodeId([byte; 32])));
-        let holders = self.gossip.shared().range(first..=last).filter_map(|entry| match entry {
-            (SharedKey::TlsKeyHolder(_, node), SharedValue::TlsKeyHolder) => Some(*node),
-            _ => None,
-        });
-        holders.collect()
+        let first = SharedKey::TlsKeyHolder(authority.id, NodeId([0; 32]));
+        let last = SharedKey::TlsKeyHolder(authority.id, NodeId([u8::MAX; 32]));
+
+        let mut holders = Vec::new();
+        for entry in self.gossip.shared().range(first..=last) {
+            if let (SharedKey::TlsKeyHolder(_, node), SharedValue::TlsKeyHolder) = entry {
+                holders.push(*node);
+            }
+        }
+        holders
     }
 
+    /// Shares an authority whose key this node holds, or deletes the authority for `None`.
     pub(super) fn set_tls_authority(&mut self, now: Now, authority: Option<Box<TlsAuthority>>) {
-        if let Some(authority) = &authority {
-            self.add_tls_key_holder(now, authority.id, self.me);
-        }
-        let value =
-            authority.map(Arc::from).map_or(SharedValue::Deleted, SharedValue::TlsAuthority);
+        let value = match authority {
+            Some(authority) => {
+                self.add_tls_key_holder(now, authority.id, self.me);
+                SharedValue::TlsAuthority(Arc::from(authority))
+            }
+            None => SharedValue::Deleted,
+        };
+
         self.gossip.share(now, SharedKey::TlsAuthority, value, &mut self.out);
     }
 
@@ -48,10 +59,10 @@ impl Node {
 
     /// Returns the problem of an authority whose key a former admin had.
     pub(super) fn tls_problem(&self) -> Option<ProblemView> {
-        let is_admin = |node: &NodeId| self.roster.role(*node) == Some(Role::Admin);
-        if self.tls_key_holders().iter().all(is_admin) {
+        if self.tls_key_holders().iter().all(|node| self.roster.role(*node) == Some(Role::Admin)) {
             return None;
         }
+
         let text = "The certificate of the cluster should be replaced";
         let subject = Subject::Cluster(self.cluster());
         let problem = ProblemView::new(ProblemKind::TlsKeyExposed, subject, text).detail(

@@ -1,4 +1,8 @@
 //! History of the specification of an agent, and the problem of a failed update.
+//!
+//! Each change of a specification is a new version, and the last few are kept. In an update, every
+//! instance has to pass a *trial* with the new version. If a trial fails, an earlier version, the
+//! *fallback*, is in effect again. `supervision` runs updates; this module presents them to people.
 
 use std::{sync::Arc, time::Duration};
 
@@ -45,6 +49,27 @@ pub struct SpecVersionView {
     pub state: SpecVersionState,
 }
 
+impl SpecVersionView {
+/// Returns the latest version that changed something, and the version that it replaced.
+/// `versions` has the latest version first.
+#[must_use]
+pub fn latest_and_previous(
+    versions: &[Self],
+) -> Option<(&Self, &Self)> {
+    // A version without changes has only settled a failed update, so step back to its predecessor.
+    let mut latest = versions.first()?;
+    for version in versions {
+        if latest.changes.is_empty() && latest.previous == Some(version.number) {
+            latest = version;
+        }
+    }
+
+    let previous = versions.iter().find(|version| Some(version.number) == latest.previous)?;
+    Some((latest, previous))
+}
+
+}
+
 /// State of a version.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case", tag = "kind")]
@@ -78,10 +103,13 @@ impl Node {
         let update = Update::of(&self.gossip, &spec.name);
         let failed_update = update.filter(|update| update.failure().is_some());
         let fallback = failed_update.and_then(|update| update.fallback());
-        let view = |version: &KnownVersion<'_>| {
-            let base = versions.iter().find(|base| Some(base.number) == version.previous);
-            let state = match versions.iter().find(|next| next.number > version.number) {
+
+        let mut views = Vec::new();
+        for version in versions.iter().rev() {
+            let next = versions.iter().find(|next| next.number > version.number);
+            let state = match next {
                 None => update.map_or(SpecVersionState::Current, latest_state),
+                // After a failed update, the version in effect is not the latest.
                 Some(_) if fallback.is_some_and(|fallback| fallback.number == version.number) => {
                     SpecVersionState::Current
                 }
@@ -90,17 +118,20 @@ impl Node {
                 }
                 Some(_) => SpecVersionState::Earlier,
             };
+
+            let base = versions.iter().find(|base| Some(base.number) == version.previous);
             let changes = base.map(|base| difference::between(base.spec, version.spec));
-            SpecVersionView {
+            views.push(SpecVersionView {
                 number: version.number,
                 previous: version.previous,
                 author: version.written.node,
                 at: version.written.wall,
                 changes: changes.unwrap_or_default(),
                 state,
-            }
-        };
-        versions.iter().rev().map(view).collect()
+            });
+        }
+
+        views
     }
 
     /// Returns the state of a version that `next` does not build on. Only the latest failure of an
@@ -117,6 +148,7 @@ impl Node {
             let reason = failure.reason.as_str().to_owned();
             return SpecVersionState::Failed { instance: failure.instance.clone(), reason };
         }
+
         SpecVersionState::Abandoned
     }
 
@@ -163,6 +195,7 @@ impl Node {
 
         let update = AgentOrder::update(spec, &self.gossip)?;
         self.start_agent(actor, AgentOrder { restores_data: true, ..update })?;
+
         for (name, order) in orders {
             DataService::submit_replacement(name, order, &mut self.out);
         }
@@ -175,35 +208,50 @@ impl Node {
     /// Returns [`AgentView::updated`](super::AgentView::updated) under the name of a specification.
     pub(super) fn update_time(&self, name: &Name) -> Option<Wall> {
         let update = Update::of(&self.gossip, name)?;
-        let fallback = update.failure().and_then(|_| update.fallback());
-        Some(fallback.map_or(update.id, |fallback| fallback.written).wall)
+
+        if update.failure().is_some()
+            && let Some(fallback) = update.fallback()
+        {
+            return Some(fallback.written.wall);
+        }
+        Some(update.id.wall)
     }
 
     /// Returns a problem for each agent whose latest update has failed, or has overwritten another.
     pub(super) fn update_problems(&self) -> Vec<ProblemView> {
-        let problem = |spec: &Arc<AgentSpec>| {
-            let update = Update::of(&self.gossip, &spec.name)?;
-            let reason = failure_reason(update)?;
-            let secrets = self.changed_secrets(update).unwrap_or_default();
-            let instance = spec.instances().next()?;
-            let text = format!("The update of {} failed", spec.name);
-            let detail =
-                format!("The previous version is in effect again{secrets}. The new one: {reason}");
-            let subject = Subject::Agent(instance.clone());
-            let problem = ProblemView::new(ProblemKind::UpdateFailed, subject, text)
-                .since(update.failure()?.of.wall);
-            Some(problem.detail(detail).remedy(Remedy::view_versions(&instance)))
-        };
         self.specs()
-            .filter_map(|spec| problem(spec).or_else(|| self.overwrite_notice(spec)))
+            .filter_map(|spec| {
+                self.failed_update_problem(spec).or_else(|| self.overwrite_notice(spec))
+            })
             .collect()
     }
 
+    fn failed_update_problem(&self, spec: &AgentSpec) -> Option<ProblemView> {
+        let update = Update::of(&self.gossip, &spec.name)?;
+        let failure = update.failure()?;
+        let instance = spec.instances().next()?;
+
+        let reason = failure_reason(update)?;
+        let secrets = self.changed_secrets(update).unwrap_or_default();
+        let text = format!("The update of {} failed", spec.name);
+        let detail =
+            format!("The previous version is in effect again{secrets}. The new one: {reason}");
+
+        let subject = Subject::Agent(instance.clone());
+        let problem =
+            ProblemView::new(ProblemKind::UpdateFailed, subject, text).since(failure.of.wall);
+        Some(problem.detail(detail).remedy(Remedy::view_versions(&instance)))
+    }
+
+    /// Returns the notice about an edit that lost against a concurrent edit on another node.
     fn overwrite_notice(&self, spec: &AgentSpec) -> Option<ProblemView> {
-        let (lost, kept) = overwritten_edit(&spec.name, self.local_view())
-            .filter(|(_, kept)| self.now.wall.since(kept.wall) < OVERWRITE_NOTICE_TIME)?;
-        let [loser, winner] =
-            [lost, kept].map(|edit| name_of(&self.gossip, edit.node).unwrap_or("another computer"));
+        let (lost, kept) = overwritten_edit(&spec.name, self.local_view())?;
+        if self.now.wall.since(kept.wall) >= OVERWRITE_NOTICE_TIME {
+            return None;
+        }
+
+        let loser = name_of(&self.gossip, lost.node).unwrap_or("another computer");
+        let winner = name_of(&self.gossip, kept.node).unwrap_or("another computer");
         let instance = spec.instances().next()?;
 
         let text = format!("A change to {} made on {loser} was overwritten", spec.name);
@@ -216,10 +264,11 @@ impl Node {
         Some(problem.quiet().detail(detail).remedy(Remedy::view_versions(&instance)))
     }
 
-    /// Returns a clause about the secrets that were changed between the fallback and its update, and
-    /// not set back since; `None` if there are none.
+    /// Returns a clause about the secrets that were changed between the fallback and its update,
+    /// and not set back since; `None` if there are none.
     fn changed_secrets(&self, update: Update<'_>) -> Option<String> {
         let fallback = update.fallback()?;
+
         let mut names = Vec::new();
         for name in &fallback.spec.secrets {
             let stamp = self.gossip.shared().stamp(&SharedKey::Secret(name.clone()));
@@ -227,9 +276,12 @@ impl Node {
                 names.push(name.as_str());
             }
         }
+        if names.is_empty() {
+            return None;
+        }
+
         let advice = "(to undo that, revert it under Secrets or with `covey secret revert`)";
-        (!names.is_empty())
-            .then(|| format!(", but with the new value of {} {advice}", names.join(", ")))
+        Some(format!(", but with the new value of {} {advice}", names.join(", ")))
     }
 }
 
@@ -237,14 +289,16 @@ impl Node {
 fn failure_reason(update: Update<'_>) -> Option<String> {
     let failure = update.failure()?;
     let mut reason = failure.reason.as_str().to_owned();
+
     if update.spec.data.is_some() {
         let name = &failure.instance;
         reason = format!(
             "{reason}; any data that it saved is kept as a conflict (`covey data ls {name}`)"
         );
 
-        let is_migrated = |other: &Name| other != name && update.has_passed(other);
-        if let Some(other) = update.spec.instances().find(is_migrated) {
+        let passed =
+            update.spec.instances().find(|other| other != name && update.has_passed(other));
+        if let Some(other) = passed {
             reason = format!(
                 "{reason}; replicas that had passed, such as {other}, keep the new version's \
                  changes unless you roll back with data"
@@ -258,11 +312,13 @@ fn failure_reason(update: Update<'_>) -> Option<String> {
     })
 }
 
+/// Returns the state of the latest version, to which `update` leads.
 fn latest_state(update: Update<'_>) -> SpecVersionState {
     if let Some(failure) = update.failure() {
         let reason = failure_reason(update).unwrap_or_default();
         return SpecVersionState::Failed { instance: failure.instance.clone(), reason };
     }
+
     let pending = update.pending();
     if pending.is_empty() {
         SpecVersionState::Current

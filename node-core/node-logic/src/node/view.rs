@@ -1,4 +1,7 @@
 //! Views for display: table rows, keyed by `id`.
+//!
+//! The node computes these views on request, mostly in `queries`. The panel and the command line
+//! receive them as JSON, and the panel's TypeScript types are generated from them.
 
 use std::collections::BTreeMap;
 

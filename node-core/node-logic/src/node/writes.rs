@@ -1,4 +1,8 @@
 //! Shared values between nodes: signed when they are sent, and verified before they are merged.
+//!
+//! Any member may forward the writes of any other, so the sender of a message proves nothing. Each
+//! write therefore carries the signature of its writer, and counts only if the writer's role
+//! permits it. A *limit* is a revocation or a departure, which lowers or ends that role.
 
 use covey_types::time::Now;
 
@@ -14,53 +18,66 @@ impl Node {
     /// Signs the writes of this node in an outgoing message. Signing here and not at each write
     /// lets the writes of a message share signatures.
     pub(super) fn sign_writes(&self, effect: &mut Effect) {
-        let (Effect::Publish(Publication::Delta(GossipDelta::Shared(writes)))
-        | Effect::Send {
-            message: Message::Repair(SyncMessage::Changes(GossipDelta::Shared(writes))),
-            ..
-        }) = effect
-        else {
-            return;
+        let delta = match effect {
+            Effect::Publish(Publication::Delta(delta)) => delta,
+            Effect::Send { message: Message::Repair(SyncMessage::Changes(delta)), .. } => delta,
+            _ => return,
         };
+        let GossipDelta::Shared(writes) = delta else { return };
+
         // A write that is no longer current may belong to the cluster that this node has left.
         let shared = self.gossip.shared();
         writes.retain(|write| {
-            write.signature.is_some()
-                || write.stamp.node == self.me && shared.stamp(&write.key) == Some(write.stamp)
+            if write.signature.is_some() {
+                return true;
+            }
+            write.stamp.node == self.me && shared.stamp(&write.key) == Some(write.stamp)
         });
+
         signature::sign(&self.key, self.cluster(), writes);
     }
 
-    /// Merges the valid ones among received writes. This is the only way by which the write of a
+    /// Merges the received writes that are valid. This is the only way by which the write of a
     /// different node enters the state, whether its writer sent it or not.
     pub(super) fn on_writes(&mut self, now: Now, writes: Vec<SharedWrite>) {
-        let (mut pending, values): (Vec<_>, Vec<_>) =
+        // Limits and certificates come first, because they decide about all other writes.
+        let (membership_writes, other_writes): (Vec<_>, Vec<_>) =
             writes.into_iter().partition(|write| write.key.is_membership());
-        // Limits and certificates come first, because they decide about all other writes, also
-        // about each other. Anti-entropy sends a write again whose precondition is still missing.
+        self.merge_membership_writes(now, membership_writes);
+
+        for write in other_writes {
+            if self.accepts(&write) {
+                self.gossip.merge_verified(now, write, &mut self.out);
+            }
+        }
+    }
+
+    /// Merges limits and certificates in rounds, because each of them may make another valid.
+    fn merge_membership_writes(&mut self, now: Now, mut pending: Vec<SharedWrite>) {
+        // Limits go before certificates.
         pending.sort_by_key(|write| !write.key.is_limit());
+
         while !pending.is_empty() {
-            let count = pending.len();
+            let count_before = pending.len();
             for write in std::mem::take(&mut pending) {
                 if !self.accepts(&write) {
                     pending.push(write);
                     continue;
                 }
+
                 let is_limit = write.key.is_limit();
                 self.gossip.merge_verified(now, write, &mut self.out);
                 if is_limit {
                     self.on_roster(now);
                 }
             }
-            if pending.len() == count {
+
+            // After a round without progress the rest is dropped. Anti-entropy sends a write again
+            // whose precondition is still missing.
+            if pending.len() == count_before {
                 break;
             }
             self.on_roster(now);
-        }
-        for write in values {
-            if self.accepts(&write) {
-                self.gossip.merge_verified(now, write, &mut self.out);
-            }
         }
     }
 
@@ -69,8 +86,10 @@ impl Node {
     fn accepts(&mut self, write: &SharedWrite) -> bool {
         let SharedWrite { key, stamp, value, .. } = write;
         let shared = self.gossip.shared();
+
         // A backup of a node that left must not replace the departure.
         let is_final = matches!(key, SharedKey::Left(..)) && shared.stamp(key).is_some();
+
         !is_final
             && shared.is_newer(key, *stamp)
             && self.roster.permits(key, *stamp, value)

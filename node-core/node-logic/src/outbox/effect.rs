@@ -1,4 +1,9 @@
 //! Effects that a node requests from the shell.
+//!
+//! The node does no I/O: the shell (`covey-node`) polls these effects after every step and executes
+//! them. An effect "ends in" the input by which the shell reports its result. The *fabric* is the
+//! network of the members, and the *lobby* is the open network through which nodes join. An *epoch*
+//! identifies one instance of an agent.
 
 use std::{
     collections::{BTreeMap, BTreeSet},

@@ -1,4 +1,7 @@
 //! Addresses under which a node serves agents, beyond `NAME.localhost` and their local TCP ports.
+//!
+//! An *entrance* is a node as far as it serves agents to *devices*: phones and other machines on
+//! the LAN that do not run Covey. The node computes this table, and the shell opens the ports.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,9 +33,20 @@ impl Entrance {
     /// exact name wins over a wildcard, and a longer wildcard over a shorter one.
     #[must_use]
     pub fn owner_of(&self, name: &str) -> Option<&Name> {
-        let mut domains = name.match_indices('.').filter_map(|(index, _)| name.get(index..));
-        let by_wildcard = || domains.find_map(|domain| self.hosts.get(&format!("*{domain}")));
-        self.hosts.get(name).or_else(by_wildcard)
+        if let Some(owner) = self.hosts.get(name) {
+            return Some(owner);
+        }
+
+        // For `a.b.lan`, this tries `*.b.lan` and then `*.lan`.
+        let mut rest = name;
+        while let Some((_, domain)) = rest.split_once('.') {
+            if let Some(owner) = self.hosts.get(&format!("*.{domain}")) {
+                return Some(owner);
+            }
+            rest = domain;
+        }
+
+        None
     }
 }
 

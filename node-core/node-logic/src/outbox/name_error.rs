@@ -1,4 +1,4 @@
-//! Errors of the registry.
+//! Errors of the name registry.
 
 use covey_types::{
     ids::{Name, NodeId},

@@ -1,4 +1,7 @@
 //! Results of commands.
+//!
+//! The node answers every command with a [`CommandOutcome`] or a [`CommandError`]. Where a user can
+//! do something about an error, its description names the remedy after a colon.
 
 use covey_cluster_logic::coordination;
 use covey_types::{
@@ -39,7 +42,7 @@ pub enum CommandOutcome {
 /// Error of a command. Nothing changed, except after [`Self::Unconfirmed`].
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CommandError {
-    /// Role too low: ask a member with the stated role.
+    /// The user's role is too low: ask a member with the stated role.
     #[error("this requires the role {required_role:?}")]
     Forbidden {
         /// Least role that permits the command.
@@ -54,7 +57,7 @@ pub enum CommandError {
     /// Unknown agent.
     #[error("there is no agent {name}")]
     NoAgent { name: Name },
-    /// Chosen node unable to run the agent.
+    /// The chosen node cannot run the agent.
     #[error("{node:?} cannot run {name}: {}", reasons.join("; "))]
     CannotPlace { name: Name, node: NodeId, reasons: Vec<String> },
     /// Too few reachable voters to rule out that a different node runs an exclusive agent or holds
@@ -67,7 +70,7 @@ pub enum CommandError {
     /// Name not registered by this node.
     #[error("{name} is not registered here")]
     NotRegistered { name: Name },
-    /// Name limit of this node reached.
+    /// This node has reached its limit of names.
     #[error("this computer already holds {capacity} names, the maximum")]
     Full {
         /// Maximum number of names.
@@ -110,8 +113,8 @@ pub enum CommandError {
     /// Invalid event report.
     #[error(transparent)]
     Report(#[from] ReportError),
-    /// Events on the disk of this node, but not confirmed in time by any other present member; they
-    /// are copied once a member is reachable.
+    /// The events are on the disk of this node, but no other present member confirmed them in time.
+    /// They are copied once a member is reachable.
     #[error("no other member confirmed the {count} events from number {first} in time")]
     Unconfirmed {
         /// Sequence number of the first event.
@@ -130,15 +133,15 @@ pub enum CommandError {
     /// Refused by pairing.
     #[error("pairing was refused")]
     Pairing(#[from] Refusal),
-    /// Attempt of a node to remove itself or to change its own role: the rule ensures that an admin
+    /// A node tried to remove itself or to change its own role. That is forbidden, so that an admin
     /// always remains.
     #[error("a computer cannot remove itself or change its own role")]
     Itself,
-    /// Events of this node lost from its disk and being restored from remote members: try again in
-    /// a moment.
+    /// This node lost its events from its disk, and is restoring them from other members: try again
+    /// in a moment.
     #[error("this computer is fetching its own events from the other computers")]
     EventsMissing,
-    /// Store without write access: free space or repair the disk, and the node resumes. Changes in
+    /// The store cannot write: free space or repair the disk, and the node resumes. Changes in
     /// progress at the time of the fault may still be written.
     #[error("the disk rejects writes")]
     ReadOnly { reason: String },

@@ -1,4 +1,8 @@
 //! Route for messages to a name.
+//!
+//! The node tells the shell where each agent runs, so that calls need not pass through the state
+//! machine. A *spare* is a second instance of a service, which answers while the node of the first
+//! instance is silent.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,11 +30,17 @@ pub struct Detours {
 }
 
 impl Detours {
-    /// Returns the route for requests to the service `name`: its `own` route, or that of its spare
-    /// while the own route is missing or leads to an overdue member.
+    /// Returns the route for requests to the service `name`: its `own` route, or the route of its
+    /// spare while the own route is missing or leads to an overdue member.
     #[must_use]
     pub fn route(&self, name: &Name, own: Option<Route>) -> Option<Route> {
-        let responsive = own.filter(|route| !self.overdue.contains(&route.node));
-        responsive.or_else(|| self.spares.get(name).copied()).or(own)
+        if let Some(route) = own
+            && !self.overdue.contains(&route.node)
+        {
+            return Some(route);
+        }
+
+        // Without a spare, an overdue member is still the best chance.
+        self.spares.get(name).copied().or(own)
     }
 }

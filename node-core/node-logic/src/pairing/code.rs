@@ -1,4 +1,8 @@
 //! Pairing code, and the transcript that it is derived from.
+//!
+//! The joining node and its host each derive the code from what they have exchanged, and their
+//! users compare the two screens. A man in the middle changes a key or a nonce, and with it the
+//! code.
 
 use covey_types::ids::{ClusterId, NodeId};
 
@@ -30,10 +34,12 @@ impl Transcript {
     #[must_use]
     pub fn code(&self) -> PairingCode {
         let hash = blake3::derive_key("covey pairing 1", &self.bytes());
-        let (number, word_bytes) = hash.split_at(8);
+        let (number_bytes, word_bytes) = hash.split_at(8);
+
         // The modulo bias of 2^64 values over 10^6 codes is below 1 in 10^13.
-        let number = number.iter().fold(0_u64, |sum, byte| sum << 8 | u64::from(*byte));
+        let number = number_bytes.iter().fold(0_u64, |sum, byte| (sum << 8) | u64::from(*byte));
         let words = word_bytes.iter().take(4).filter_map(|byte| WORDS.get(usize::from(*byte)));
+
         PairingCode {
             digits: format!("{:06}", number % 1_000_000),
             words: words.map(|word| String::from(*word)).collect(),

@@ -1,4 +1,9 @@
 //! Host side of pairing: answers to joining nodes and members, and decisions of users.
+//!
+//! The *host* is the admin that a *joiner* asks for admission. The joiner drives the exchange: it
+//! commits to a nonce (`Ask`), reveals it (`Reveal`), and then polls while both users compare the
+//! code (`Wait`, `Confirm`). A joiner with an invite needs only one request (`Redeem`). Responses
+//! can be lost, so the host keeps each certificate that it issues for the joiner to fetch again.
 
 use std::{net::IpAddr, time::Duration};
 
@@ -14,7 +19,6 @@ use rand_chacha::rand_core::Rng as _;
 use super::{
     LocalIdentity, Pairing, PairingOutput, Transcript,
     invite::Invites,
-    join_attempt::JoinAttempt,
     join_requests::{Approval, IssuedCertificate, JoinRequest, Redemption, RequestStage, later},
     machine::PendingRequestKind,
     secret::{ProofContext, Verifier},
@@ -29,6 +33,7 @@ use crate::{
 };
 
 impl Pairing {
+    /// Answers a request in the lobby, which may come from any node on the LAN.
     pub(super) fn answer(
         &mut self,
         now: Now,
@@ -37,6 +42,7 @@ impl Pairing {
         request: LobbyRequest,
     ) -> LobbyAnswer {
         let Some(hello) = self.hello.clone() else { return LobbyAnswer::Refused(Refusal::Busy) };
+
         let result = match request {
             LobbyRequest::Hello(peer_hello) => {
                 self.record_hello(now, from, DiscoveryMethod::Inbound, peer_hello);
@@ -60,9 +66,11 @@ impl Pairing {
                 self.answer_redeem(now, from, peer_hello, nonce, &proof)
             }
         };
+
         result.unwrap_or_else(LobbyAnswer::Refused)
     }
 
+    /// Opens a join request, and returns the nonce of this node for it.
     fn answer_ask(
         &mut self,
         now: Now,
@@ -72,6 +80,7 @@ impl Pairing {
         commitment: Commitment,
     ) -> Result<Nonce, Refusal> {
         self.check_joiner(now, from, &peer_hello)?;
+
         let nonce = self.nonce();
         self.join_requests.open(now, from, source, peer_hello.sanitized(), commitment, nonce)?;
         Ok(nonce)
@@ -84,6 +93,7 @@ impl Pairing {
         self.resolve_crossing_requests(now, from, peer_hello)
     }
 
+    /// Returns the identity of this node if it may issue a certificate to `node` now.
     fn check_may_admit(&self, now: Now, node: NodeId) -> Result<&LocalIdentity, Refusal> {
         let identity = self.identity.as_ref().ok_or(Refusal::Busy)?;
         if identity.revoked.is_revoked(node) {
@@ -92,36 +102,47 @@ impl Pairing {
         if !identity.may_admit(now.wall) {
             return Err(Refusal::CannotAdmit);
         }
-        if self.new_certificate.is_some() { Err(Refusal::Busy) } else { Ok(identity) }
+        // This node is about to join another cluster itself.
+        if self.new_certificate.is_some() {
+            return Err(Refusal::Busy);
+        }
+
+        Ok(identity)
     }
 
     /// Resolves a join request that arrives while this node has its own request pending.
     ///
     /// A lone node with a pending request admits no nodes, because three nodes could otherwise wait
-    /// for each other. Of two nodes that ask each other, the one with the higher `host_precedence`
-    /// withdraws its request and becomes the host.
+    /// for each other. Of two nodes that ask each other, the node whose `host_precedence` sorts
+    /// first withdraws its request and becomes the host.
     fn resolve_crossing_requests(
         &mut self,
         now: Now,
         from: NodeId,
         peer_hello: &Hello,
     ) -> Result<(), Refusal> {
-        let Some(host) =
-            self.attempt.as_ref().filter(|attempt| attempt.is_live()).map(JoinAttempt::host)
-        else {
-            return Ok(());
+        let own_host = match &self.attempt {
+            Some(attempt) if attempt.is_live() => attempt.host(),
+            _ => return Ok(()),
         };
+        if own_host != from {
+            return if self.is_alone() { Err(Refusal::Busy) } else { Ok(()) };
+        }
+
+        // The two nodes have asked each other.
         let has_precedence = self
             .hello
             .as_ref()
             .is_some_and(|own_hello| own_hello.host_precedence() < peer_hello.host_precedence());
-        if host == from && has_precedence {
-            self.drop_join_request(now);
-            return Ok(());
+        if !has_precedence {
+            return Err(Refusal::Busy);
         }
-        if host == from || self.is_alone() { Err(Refusal::Busy) } else { Ok(()) }
+
+        self.drop_join_request(now);
+        Ok(())
     }
 
+    /// Checks the joiner's nonce against its commitment, and shows the resulting code.
     fn answer_reveal(
         &mut self,
         now: Now,
@@ -129,9 +150,12 @@ impl Pairing {
         nonce: Nonce,
     ) -> Result<LobbyAnswer, Refusal> {
         let Some(request) = self.join_requests.request(from).cloned() else {
+            // The request may be over already, so the joiner is told how it ended.
             return self.answer_wait(from);
         };
+
         let is_valid = match &request.stage {
+            // A joiner repeats its request if the response was lost.
             RequestStage::Shown(revealed_nonce, _) if *revealed_nonce == nonce => {
                 return Ok(LobbyAnswer::Pending);
             }
@@ -142,6 +166,7 @@ impl Pairing {
             self.join_requests.refuse(now.at, from, Refusal::BadReveal);
             return Err(Refusal::BadReveal);
         }
+
         let cluster = self.cluster().ok_or(Refusal::Busy)?;
         let transcript = Transcript {
             joiner: from,
@@ -154,7 +179,7 @@ impl Pairing {
     }
 
     /// Admits a node that proves an invite. An invalid proof is refused without a back-off, because
-    /// the refusals of strangers would displace those that a user decided.
+    /// the list of refusals is bounded, and strangers could displace the refusals by users.
     fn answer_redeem(
         &mut self,
         now: Now,
@@ -163,10 +188,14 @@ impl Pairing {
         nonce: Nonce,
         proof: &JoinerProof,
     ) -> Result<LobbyAnswer, Refusal> {
-        let redemption = self.join_requests.issued(from).and_then(|issued| issued.redemption);
-        if redemption.is_some_and(|redemption| redemption.nonce == nonce) {
+        // A repeated request gets the same certificate, although its invite may be used up by now.
+        if let Some(issued) = self.join_requests.issued(from)
+            && let Some(redemption) = issued.redemption
+            && redemption.nonce == nonce
+        {
             return self.answer_wait(from);
         }
+
         self.check_joiner(now, from, &peer_hello)?;
         let context = ProofContext { joiner: from, host: self.me, nonce };
         let invite = self.invites.get(proof.invite).ok_or(Refusal::BadProof)?;
@@ -174,15 +203,19 @@ impl Pairing {
         if !verifier.confirms_joiner(&context, proof) {
             return Err(Refusal::BadProof);
         }
-        // Two admins that are apart could each admit a node.
+
+        // Only its creator redeems a single-use invite, because two admins that are apart could
+        // each admit a node with it.
         if !invite.reusable && invite.creator != self.me {
             return Err(Refusal::NotCreator);
         }
+
         let redemption = Redemption { nonce, proof: verifier.prove(&context) };
         self.issue(now, from, &peer_hello.sanitized().name, invite.role, Some(redemption))?;
         if !invite.reusable {
             self.delete_invite(proof.invite);
         }
+
         self.answer_wait(from)
     }
 
@@ -216,24 +249,32 @@ impl Pairing {
                 }
             }
         }
+
         self.answer_wait(from)
     }
 
+    /// Tells a joiner the state of its request: pending, refused, or accepted with a certificate.
     fn answer_wait(&self, from: NodeId) -> Result<LobbyAnswer, Refusal> {
         match self.join_requests.request(from).map(|request| &request.stage) {
             Some(RequestStage::Shown(..)) => return Ok(LobbyAnswer::Pending),
             Some(RequestStage::Sealed(_)) => return Err(Refusal::NoRequest),
             None => {}
         }
-        let issued =
-            self.join_requests.issued(from).ok_or_else(|| self.join_requests.refusal(from))?;
+
+        let Some(issued) = self.join_requests.issued(from) else {
+            return Err(self.join_requests.refusal(from));
+        };
+
+        // The node may have been removed before it fetched its certificate.
         let identity = self.identity.as_ref().ok_or(Refusal::Busy)?;
         if identity.revoked.is_revoked(from) {
             return Err(Refusal::Revoked);
         }
+
         Ok(accepted_response(identity, issued))
     }
 
+    /// Verifies a node that is a member already, and proves the membership of this node in return.
     fn answer_admit(
         &mut self,
         now: Now,
@@ -243,6 +284,7 @@ impl Pairing {
     ) -> Result<LobbyAnswer, Refusal> {
         let identity = self.identity.as_ref().ok_or(Refusal::Busy)?;
         identity.check_member(now.wall, from, &certificate)?;
+
         let answer = LobbyAnswer::Admitted {
             certificate: identity.certificate.clone(),
             addresses: identity.addresses.clone(),
@@ -256,7 +298,9 @@ impl Pairing {
         if !self.is_alone() {
             return Err(Refusal::Member);
         }
-        self.nearby.get_mut(from).ok_or(Refusal::Busy)?.offers = true;
+
+        let neighbour = self.nearby.get_mut(from).ok_or(Refusal::Busy)?;
+        neighbour.offers = true;
         Ok(LobbyAnswer::Done)
     }
 
@@ -273,6 +317,7 @@ impl Pairing {
         let identity = self.check_may_admit(now, node)?;
         let certificate =
             identity.certificate.issue(&identity.key, node, role, serial, now.wall, None);
+
         self.join_requests.issue(now.at, node, certificate.clone(), redemption);
         self.push(PairingOutput::Admitted { node, name: name.to_owned(), certificate });
         Ok(())
@@ -289,10 +334,12 @@ impl Pairing {
         if self.nearby.get(peer).is_some_and(|neighbour| neighbour.hello.members > 1) {
             return Err(Refusal::Member);
         }
+
         self.send(now, peer, PendingRequestKind::Offer(ticket), LobbyRequest::Offer);
         Ok(())
     }
 
+    /// Answers the command that offered the membership to a lone node.
     pub(super) fn on_offer_answered(
         &mut self,
         ticket: Ticket,
@@ -320,6 +367,7 @@ impl Pairing {
         if request.approval == Approval::Confirmed {
             return self.issue(now, node, &request.hello.name, role, None);
         }
+
         self.check_may_admit(now, node)?;
         self.join_requests.approve(node, Approval::Accepted(role));
         Ok(())
@@ -333,6 +381,7 @@ impl Pairing {
         } else {
             Err(Refusal::Unconfirmed)
         };
+
         self.reply(ticket, result.map(|()| CommandOutcome::Done).map_err(CommandError::Pairing));
         self.advance(now);
     }
@@ -349,6 +398,7 @@ impl Pairing {
         self.join_requests.view()
     }
 
+    /// Returns the request of a node if its code is shown, so that a user can decide about it.
     fn displayed_request(&self, node: NodeId) -> Result<&JoinRequest, Refusal> {
         self.join_requests
             .request(node)
@@ -359,17 +409,20 @@ impl Pairing {
     /// Refuses a join request; the back-off before the next request doubles with every refusal.
     pub fn refuse(&mut self, now: Now, ticket: Ticket, node: NodeId) {
         self.advance(now);
-        let result = self.displayed_request(node).map(|_| ()).map_err(CommandError::Pairing);
-        if result.is_ok() {
+
+        if let Err(reason) = self.displayed_request(node) {
+            self.reply(ticket, Err(CommandError::Pairing(reason)));
+        } else {
             self.join_requests.refuse(now.at, node, Refusal::Refused);
             self.push(PairingOutput::Event(EventKind::JoinRefused { node }));
+            self.reply(ticket, Ok(CommandOutcome::Done));
         }
-        self.reply(ticket, result.map(|()| CommandOutcome::Done));
+
         self.advance(now);
     }
 
-    /// Creates an invite that admits one node as `role` within `ttl`, or any number of nodes if it is
-    /// `reusable`. Only the reply contains the secret.
+    /// Creates an invite that admits one node as `role` within `ttl`, or any number of nodes if it
+    /// is `reusable`. Only the reply contains the secret.
     pub fn invite(&mut self, now: Now, ticket: Ticket, role: Role, ttl: Duration, reusable: bool) {
         self.advance(now);
         let result = self.add_invite(now, role, ttl, reusable);
@@ -391,29 +444,36 @@ impl Pairing {
         if self.invites.is_full() {
             return Err(CommandError::Pairing(Refusal::Busy));
         }
+
         let mut secret = [0; 16];
         self.rng.fill_bytes(&mut secret);
         let key = InviteKey { cluster: certificate.cluster, secret }.bound_to(&certificate);
         let id = key.id();
+
+        // The cluster stores only a verifier, never the secret.
         let expires = later(now.wall, ttl);
         let invite =
             InviteRecord { verifier: key.verifier().0, role, expires, reusable, creator: self.me };
+
         self.invites.add(now, id, invite);
         self.push(PairingOutput::ShareInvite { id, invite: Some(invite) });
         self.push(PairingOutput::Event(EventKind::InviteCreated { role }));
+
         Ok(CommandOutcome::Invite { key, id: hex(&id.0) })
     }
 
     /// Revokes an invite.
     pub fn uninvite(&mut self, now: Now, ticket: Ticket, id: &str) {
         self.advance(now);
-        let result = match unhex(id).map(InviteId).filter(|id| self.invites.get(*id).is_some()) {
-            Some(id) => {
-                self.delete_invite(id);
+
+        let result = match unhex(id).map(InviteId) {
+            Some(invite) if self.invites.get(invite).is_some() => {
+                self.delete_invite(invite);
                 Ok(CommandOutcome::Done)
             }
-            None => Err(CommandError::Invalid { field: "id", value: id.to_owned() }),
+            _ => Err(CommandError::Invalid { field: "id", value: id.to_owned() }),
         };
+
         self.reply(ticket, result);
     }
 

@@ -1,4 +1,7 @@
 //! Choice of the host that a lone node with a join key asks to join.
+//!
+//! A *join key* is a reusable invite, with which a node joins without any user. The node asks one
+//! nearby member of the key's cluster after another, and backs off from each that fails.
 
 use std::time::Duration;
 
@@ -14,6 +17,7 @@ use super::{Pairing, join_attempt::JoinAttempt};
 #[derive(Clone, Copy, Debug)]
 pub(super) struct HostCandidate {
     node: NodeId,
+    /// Earliest time of the request.
     pub(super) due: Instant,
 }
 
@@ -29,28 +33,35 @@ impl Pairing {
         if is_asking || self.new_certificate.is_some() || !self.is_alone() {
             return None;
         }
-        self.nearby
+
+        let (node, neighbour) = self
+            .nearby
             .iter()
             .filter(|(_, neighbour)| neighbour.hello.cluster == cluster)
-            .map(|(node, neighbour)| {
-                (neighbour.retry_at.max(at), !neighbour.hello.admits, neighbour.failures, node)
-            })
-            .min()
-            .map(|(due, .., node)| HostCandidate { node, due })
+            .min_by_key(|(node, neighbour)| {
+                let due = neighbour.retry_at.max(at);
+                let only_refers = !neighbour.hello.admits;
+                (due, only_refers, neighbour.failures, *node)
+            })?;
+
+        Some(HostCandidate { node, due: neighbour.retry_at.max(at) })
     }
 
+    /// Starts a join request with the join key, if a host is due.
     pub(super) fn start_automatic_join(&mut self, now: Now) {
-        let Some(candidate) = self.candidate(now.at).filter(|host| host.due <= now.at) else {
+        let Some(candidate) = self.candidate(now.at) else { return };
+        if candidate.due > now.at {
             return;
-        };
+        }
+
         // A request fails only on a node that has no identity yet or is changing its cluster, and
         // such a node has no candidate.
         let result = self.start_join_request(now, candidate.node, self.join_key);
         assert!(result.is_ok(), "P3: a node that cannot send a join request selected a host");
     }
 
-    /// Records a failed join request. No refusal is final, because an admin may lack a new key for a
-    /// moment.
+    /// Records a failed join request. No refusal is final, because an admin may lack a new key for
+    /// a moment.
     pub(super) fn record_request_end(&mut self, at: Instant, host: NodeId) {
         let jitter = Duration::from_millis(self.rng.next_u64() % 1000);
         if let Some(neighbour) = self.nearby.get_mut(host) {

@@ -1,4 +1,7 @@
 //! Valid invites of the cluster.
+//!
+//! Invites are shared values, but pairing has no access to those. The node therefore copies the
+//! valid invites into this list, against which a host checks the proofs of joining nodes.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -13,8 +16,14 @@ use crate::records::{InviteId, InviteRecord};
 /// Valid invites: a copy of the shared values.
 #[derive(Debug, Default)]
 pub(super) struct Invites {
-    /// Each invite, with the time at which to remove it from the list.
-    invites: BTreeMap<InviteId, (InviteRecord, Instant)>,
+    invites: BTreeMap<InviteId, ListedInvite>,
+}
+
+#[derive(Debug)]
+struct ListedInvite {
+    record: InviteRecord,
+    /// Time at which the invite is removed from the list.
+    until: Instant,
 }
 
 impl Invites {
@@ -29,13 +38,16 @@ impl Invites {
     /// Adds an invite, unless it has expired.
     pub(super) fn add(&mut self, now: Now, id: InviteId, invite: InviteRecord) {
         let ttl = Duration::from_millis(invite.expires.0.saturating_sub(now.wall.0));
-        if !ttl.is_zero() {
-            self.invites.insert(id, (invite, now.at + ttl.min(Self::MAX_TTL)));
+        if ttl.is_zero() {
+            return;
         }
+
+        let until = now.at + ttl.min(Self::MAX_TTL);
+        self.invites.insert(id, ListedInvite { record: invite, until });
     }
 
     pub(super) fn get(&self, id: InviteId) -> Option<InviteRecord> {
-        self.invites.get(&id).map(|(invite, _)| *invite)
+        self.invites.get(&id).map(|invite| invite.record)
     }
 
     pub(super) fn remove(&mut self, id: InviteId) {
@@ -48,21 +60,21 @@ impl Invites {
 
     /// Removes expired invites. Both clocks count, because the monotonic clock may stop in sleep.
     pub(super) fn sweep(&mut self, now: Now) {
-        self.invites.retain(|_, (invite, until)| *until > now.at && invite.expires > now.wall);
+        self.invites.retain(|_, invite| invite.until > now.at && invite.record.expires > now.wall);
     }
 
     pub(super) fn next_timeout(&self) -> Option<Instant> {
-        self.invites.values().map(|(_, until)| *until).min()
+        self.invites.values().map(|invite| invite.until).min()
     }
 
     pub(super) fn view(&self) -> Vec<InviteView> {
         self.invites
             .iter()
-            .map(|(id, (invite, _))| InviteView {
+            .map(|(id, invite)| InviteView {
                 id: hex(&id.0),
-                role: invite.role,
-                expires: invite.expires,
-                reusable: invite.reusable,
+                role: invite.record.role,
+                expires: invite.record.expires,
+                reusable: invite.record.reusable,
             })
             .collect()
     }

@@ -1,4 +1,9 @@
 //! Joiner side of pairing: join requests of this node.
+//!
+//! A node that is alone in its cluster asks an admin of another cluster, the *host*, for a
+//! certificate. With an invite, that takes a single request. Otherwise the nodes exchange nonces,
+//! and the joiner polls the host while both users compare a code. A node has at most one attempt at
+//! a time, and repeats a failed step until the host has been silent for too long.
 
 use std::time::Duration;
 
@@ -9,8 +14,8 @@ use covey_types::{
 };
 
 use super::{
-    LocalIdentity, OwnRequestPhase, OwnRequestView, Pairing, PairingCode, PairingOutput,
-    Transcript, machine::PendingRequestKind, nearby::sanitize, secret::ProofContext,
+    OwnRequestPhase, OwnRequestView, Pairing, PairingCode, PairingOutput, Transcript,
+    machine::PendingRequestKind, nearby::sanitize, secret::ProofContext,
 };
 use crate::{
     message::{
@@ -25,8 +30,10 @@ use crate::{
 #[derive(Debug)]
 pub(super) struct JoinAttempt {
     host: NodeId,
+    /// Name of the host, for display.
     name: String,
     cluster_name: String,
+    /// Invite or join key; `None` if users compare a code instead.
     key: Option<InviteKey>,
     /// Cluster that the user chose; the request is refused if the host turns out to be in another.
     ///
@@ -34,7 +41,8 @@ pub(super) struct JoinAttempt {
     /// cluster since.
     chosen_cluster: Option<ClusterId>,
     /// `true` until a user of this node has compared the code; `false` if an invite identifies the
-    /// host. A stranger with a familiar name would accept at once, and could then run programs here.
+    /// host. Without this check, a stranger with a familiar name could accept at once, and then run
+    /// programs here.
     unconfirmed: bool,
     nonce: Nonce,
     step: JoinStep,
@@ -49,22 +57,30 @@ pub(super) struct JoinAttempt {
     deadline: Instant,
 }
 
+/// Progress of a join request.
 #[derive(Clone, Copy, Debug)]
 enum JoinStep {
     /// The only step of a request with an invite.
     Redeeming,
+    /// This node sends the commitment to its nonce, and expects the nonce of the host.
     Asking,
+    /// This node reveals its nonce.
     Revealing(Transcript),
+    /// Both screens show the code, and this node polls for the decision.
     Waiting(Transcript),
+    /// The request has failed, and is kept to show the reason.
     Ended(OwnRequestPhase),
 }
 
 /// Response of a host that admits this node.
 struct Acceptance {
+    /// New certificate of this node.
     certificate: Certificate,
+    /// Certificate of the host.
     host: Certificate,
     cluster_name: String,
     founded: Wall,
+    /// Proof that the host knows the invite, if one was used.
     proof: Option<HostProof>,
     addresses: Vec<String>,
 }
@@ -96,27 +112,36 @@ impl JoinAttempt {
     }
 
     pub(super) fn next_timeout(&self) -> Option<Instant> {
-        let next = if self.in_flight.is_none() { self.next_request_at } else { self.deadline };
-        self.is_live().then_some(next.min(self.deadline))
+        if !self.is_live() {
+            return None;
+        }
+
+        match self.in_flight {
+            Some(_) => Some(self.deadline),
+            None => Some(self.next_request_at.min(self.deadline)),
+        }
     }
 
     pub(super) fn view(&self) -> OwnRequestView {
-        let code = self.code.clone();
-        let (digits, words) =
-            code.map_or((None, Vec::new()), |code| (Some(code.digits), code.words));
+        let (digits, words) = match &self.code {
+            Some(code) => (Some(code.digits.clone()), code.words.clone()),
+            None => (None, Vec::new()),
+        };
+        let phase = match self.step {
+            JoinStep::Redeeming | JoinStep::Asking | JoinStep::Revealing(_) => {
+                OwnRequestPhase::Sent
+            }
+            JoinStep::Waiting(_) => OwnRequestPhase::Waiting,
+            JoinStep::Ended(phase) => phase,
+        };
+
         OwnRequestView {
             node: self.host,
             name: self.name.clone(),
             cluster_name: self.cluster_name.clone(),
             digits,
             words,
-            phase: match self.step {
-                JoinStep::Redeeming | JoinStep::Asking | JoinStep::Revealing(_) => {
-                    OwnRequestPhase::Sent
-                }
-                JoinStep::Waiting(_) => OwnRequestPhase::Waiting,
-                JoinStep::Ended(phase) => phase,
-            },
+            phase,
             unconfirmed: self.unconfirmed,
         }
     }
@@ -125,6 +150,7 @@ impl JoinAttempt {
         ProofContext { joiner: me, host: self.host, nonce: self.nonce }
     }
 
+    /// Returns the lobby request of the current step; `None` once the attempt has ended.
     fn request(&self, me: NodeId, hello: Hello) -> Option<LobbyRequest> {
         Some(match &self.step {
             JoinStep::Asking => {
@@ -151,16 +177,23 @@ impl JoinAttempt {
             JoinStep::Revealing(transcript) | JoinStep::Waiting(transcript) => transcript.cluster,
             JoinStep::Asking | JoinStep::Ended(_) => return Err(Refusal::NoRequest),
         };
+
         let is_own_valid = certificate.verify(cluster, wall).is_ok_and(|(node, _)| node == me);
         let is_host_valid = host.verify(cluster, wall) == Ok((self.host, Role::Admin))
             && self.key.is_none_or(|key| key.bound_to(host) == key);
         if !(is_own_valid && is_host_valid) {
             return Err(Refusal::BadCertificate);
         }
-        let is_proven = self.key.is_none_or(|key| {
-            proof.is_some_and(|proof| key.verifier().confirms_host(&self.context(me), proof))
-        });
-        if is_proven { Ok(()) } else { Err(Refusal::BadProof) }
+
+        // With an invite no user has compared a code, so only the proof identifies the host.
+        if let Some(key) = self.key {
+            let proof = proof.ok_or(Refusal::BadProof)?;
+            if !key.verifier().confirms_host(&self.context(me), proof) {
+                return Err(Refusal::BadProof);
+            }
+        }
+
+        Ok(())
     }
 }
 
@@ -172,9 +205,14 @@ impl Pairing {
     /// reply waits for the response of that node.
     pub fn request_to_join(&mut self, now: Now, ticket: Ticket, peer: NodeId) {
         self.advance(now);
-        if let Some(result) = self.request_join(now, ticket, peer).transpose() {
-            self.reply(ticket, result);
+
+        match self.request_join(now, ticket, peer) {
+            Ok(Some(outcome)) => self.reply(ticket, Ok(outcome)),
+            // An offer was sent, and `on_offer_answered` replies.
+            Ok(None) => {}
+            Err(error) => self.reply(ticket, Err(error)),
         }
+
         self.advance(now);
     }
 
@@ -189,15 +227,21 @@ impl Pairing {
         if Some(neighbour.hello.cluster) == self.cluster() {
             return Err(CommandError::Invalid { field: "peer", value: peer.to_string() });
         }
-        let is_host =
-            |identity: &LocalIdentity| identity.members.len() > 1 && identity.may_admit(now.wall);
-        if self.identity.as_ref().is_some_and(is_host) {
+
+        // An admin with other members stays in its cluster, and invites the peer instead.
+        if let Some(identity) = &self.identity
+            && identity.members.len() > 1
+            && identity.may_admit(now.wall)
+        {
             self.offer_membership(now, ticket, peer)?;
             return Ok(None);
         }
+
+        // Repeating the command leaves a pending request, and thus its code, unchanged.
         if self.attempt.as_ref().is_some_and(|attempt| attempt.is_live() && attempt.host == peer) {
             return Ok(Some(CommandOutcome::Done));
         }
+
         self.start_join_request(now, peer, None)?;
         Ok(Some(CommandOutcome::Done))
     }
@@ -205,12 +249,14 @@ impl Pairing {
     /// Requests to join with an invite, at an admin of its cluster; no user there needs to accept.
     pub fn use_invite(&mut self, now: Now, ticket: Ticket, host: NodeId, key: InviteKey) {
         self.advance(now);
+
         let result = if host == self.me {
             Err(CommandError::Invalid { field: "host", value: host.to_string() })
         } else {
             self.start_join_request(now, host, Some(key)).map_err(CommandError::Pairing)
         };
         self.reply(ticket, result.map(|()| CommandOutcome::Done));
+
         self.advance(now);
     }
 
@@ -224,59 +270,70 @@ impl Pairing {
     /// Confirms that the host shows the same code: this node joins once the host accepts it.
     pub fn confirm(&mut self, now: Now, ticket: Ticket) {
         self.advance(now);
+
         let result = match &mut self.attempt {
             Some(attempt) if matches!(attempt.step, JoinStep::Waiting(_)) => {
                 attempt.unconfirmed = false;
                 attempt.next_request_at = now.at;
                 Ok(CommandOutcome::Done)
             }
-            Some(_) | None => Err(CommandError::Pairing(Refusal::NoRequest)),
+            _ => Err(CommandError::Pairing(Refusal::NoRequest)),
         };
         self.reply(ticket, result);
+
         self.advance(now);
     }
 
     /// Returns the cluster of `host` if several nodes form the cluster.
     fn shared_cluster(&self, host: NodeId) -> Option<ClusterId> {
         let Hello { cluster, members, .. } = self.nearby.get(host)?.hello;
-        let mut other_nodes = self.nearby.iter().filter(|(node, _)| *node != host);
-        let has_several_nodes =
-            members > 1 || other_nodes.any(|(_, neighbour)| neighbour.hello.cluster == cluster);
-        has_several_nodes.then_some(cluster)
+        let is_claimed_by_another = self
+            .nearby
+            .iter()
+            .any(|(node, neighbour)| node != host && neighbour.hello.cluster == cluster);
+
+        if members > 1 || is_claimed_by_another { Some(cluster) } else { None }
     }
 
+    /// Forgets the join request of this node, and tells the host if the request was still pending.
     pub(super) fn drop_join_request(&mut self, now: Now) {
-        if let Some(attempt) = self.attempt.take().filter(JoinAttempt::is_live) {
+        if let Some(attempt) = self.attempt.take()
+            && attempt.is_live()
+        {
             self.send(now, attempt.host, PendingRequestKind::Withdraw, LobbyRequest::Withdraw);
         }
     }
 
+    /// Starts a join request in place of any earlier one; `advance_join_request` sends it.
     pub(super) fn start_join_request(
         &mut self,
         now: Now,
         host: NodeId,
         key: Option<InviteKey>,
     ) -> Result<(), Refusal> {
-        let Some(identity) = self.identity.as_ref().filter(|_| self.new_certificate.is_none())
-        else {
+        let identity = self.identity.as_ref().ok_or(Refusal::Busy)?;
+        if self.new_certificate.is_some() {
             return Err(Refusal::Busy);
-        };
+        }
         if identity.members.len() > 1 {
             return Err(Refusal::Member);
         }
+
         self.drop_join_request(now);
+
         // An invite identifies the host by its proof. Without an invite, users compare the code.
         let is_by_code = key.is_none();
-        let neighbour = self.nearby.get(host);
-        let (name, cluster_name) = neighbour.map_or_else(Default::default, |neighbour| {
-            (neighbour.hello.name.clone(), neighbour.hello.cluster_name.clone())
-        });
+        let (name, cluster_name) = match self.nearby.get(host) {
+            Some(neighbour) => (neighbour.hello.name.clone(), neighbour.hello.cluster_name.clone()),
+            None => (String::new(), String::new()),
+        };
+
         self.attempt = Some(JoinAttempt {
             host,
             name,
             cluster_name,
             key,
-            chosen_cluster: self.shared_cluster(host).filter(|_| is_by_code),
+            chosen_cluster: if is_by_code { self.shared_cluster(host) } else { None },
             unconfirmed: is_by_code,
             nonce: self.nonce(),
             step: if is_by_code { JoinStep::Asking } else { JoinStep::Redeeming },
@@ -289,24 +346,28 @@ impl Pairing {
         Ok(())
     }
 
+    /// Handles the host's response to a step of the join request, or the lack of a response.
     pub(super) fn on_join_answer(
         &mut self,
         now: Now,
         ticket: Ticket,
         result: Result<LobbyAnswer, LobbyFailure>,
     ) {
-        let Some(attempt) =
-            self.attempt.as_mut().filter(|attempt| attempt.in_flight == Some(ticket))
-        else {
+        let Some(attempt) = &mut self.attempt else { return };
+
+        // The response may belong to an attempt that has been replaced since.
+        if attempt.in_flight != Some(ticket) {
             return;
-        };
+        }
         attempt.in_flight = None;
+
         let result = match result {
             // The acceptance is ignored until the user has confirmed the code: a stranger does not
             // wait for the confirmation.
             Ok(LobbyAnswer::Accepted { .. }) if attempt.unconfirmed => Ok(LobbyAnswer::Pending),
             other => other,
         };
+
         match (result, attempt.step) {
             (Ok(LobbyAnswer::Asked { hello, nonce }), JoinStep::Asking) => {
                 self.on_nonce(now, hello, nonce);
@@ -341,20 +402,20 @@ impl Pairing {
                 self.end_join_request(now, OwnRequestPhase::Refused { reason });
             }
             (Ok(LobbyAnswer::Referred(admins)), _) => {
-                self.end_join_request(
-                    now,
-                    OwnRequestPhase::Refused { reason: Refusal::CannotAdmit },
-                );
+                // The host cannot admit nodes, and has named the admins that can.
+                let reason = Refusal::CannotAdmit;
+                self.end_join_request(now, OwnRequestPhase::Refused { reason });
                 self.follow_referrals(now, admins);
             }
             (Ok(_) | Err(_), _) => self.on_join_failed(now),
         }
     }
 
+    /// Completes the transcript with the nonce of the host, and moves on to revealing.
     fn on_nonce(&mut self, now: Now, hello: Hello, host_nonce: Nonce) {
-        let me = self.me;
         let Some(attempt) = &mut self.attempt else { return };
         let hello = hello.sanitized();
+
         if attempt.chosen_cluster.is_some_and(|cluster| cluster != hello.cluster) {
             let host = attempt.host;
             let reason = Refusal::ClusterChanged;
@@ -362,31 +423,39 @@ impl Pairing {
             self.record_hello(now, host, DiscoveryMethod::Inbound, hello);
             return;
         }
+
         let transcript = Transcript {
-            joiner: me,
+            joiner: self.me,
             host: attempt.host,
             cluster: hello.cluster,
             joiner_nonce: attempt.nonce,
             host_nonce,
         };
         attempt.step = JoinStep::Revealing(transcript);
-        (attempt.name, attempt.cluster_name) = (hello.name, hello.cluster_name);
-        (attempt.last_answer, attempt.next_request_at) = (now.at, now.at);
+        attempt.name = hello.name;
+        attempt.cluster_name = hello.cluster_name;
+        attempt.last_answer = now.at;
+        attempt.next_request_at = now.at;
     }
 
+    /// Joins the cluster of the host, if its acceptance is valid.
     fn on_accepted(&mut self, now: Now, acceptance: Acceptance) {
         let Some(attempt) = &self.attempt else { return };
         if let Err(reason) = attempt.check(self.me, now.wall, &acceptance) {
             self.end_join_request(now, OwnRequestPhase::Refused { reason });
             return;
         }
+
         let host_id = attempt.host;
         let Acceptance { certificate, host, cluster_name, founded, addresses, proof: _ } =
             acceptance;
+
+        // Requests and invites belong to the cluster that this node leaves.
         self.attempt = None;
         self.join_requests.clear();
         self.invites.clear();
         self.new_certificate = Some(certificate.clone());
+
         self.push(PairingOutput::Joined {
             certificate,
             host,
@@ -397,6 +466,7 @@ impl Pairing {
         });
     }
 
+    /// Schedules a retry of the current step, unless the host has been silent for too long.
     fn on_join_failed(&mut self, now: Now) {
         let Some(attempt) = &mut self.attempt else { return };
         let timeout = match attempt.step {
@@ -406,6 +476,7 @@ impl Pairing {
             | JoinStep::Revealing(_)
             | JoinStep::Ended(_) => JoinAttempt::SILENCE_TIMEOUT,
         };
+
         if now.at.since(attempt.last_answer) >= timeout {
             self.end_join_request(now, OwnRequestPhase::Unreachable);
         } else {
@@ -423,11 +494,11 @@ impl Pairing {
     /// Sends the next step of a pending join request, or starts a request without a user.
     pub(super) fn advance_join_request(&mut self, now: Now) {
         self.start_automatic_join(now);
-        let me = self.me;
-        let hello = self.hello.clone();
+
         let Some(attempt) = self.attempt.as_ref().filter(|attempt| attempt.is_live()) else {
             return;
         };
+
         if attempt.deadline <= now.at {
             let phase = match attempt.step {
                 JoinStep::Waiting(_) => OwnRequestPhase::Refused { reason: Refusal::Expired },
@@ -439,11 +510,15 @@ impl Pairing {
             self.end_join_request(now, phase);
             return;
         }
+
         if attempt.in_flight.is_some() || attempt.next_request_at > now.at {
             return;
         }
+
+        let Some(hello) = self.hello.clone() else { return };
+        let Some(request) = attempt.request(self.me, hello) else { return };
+
         let host = attempt.host;
-        let Some(request) = hello.and_then(|hello| attempt.request(me, hello)) else { return };
         let ticket = self.send(now, host, PendingRequestKind::Join, request);
         if let Some(attempt) = &mut self.attempt {
             attempt.in_flight = Some(ticket);

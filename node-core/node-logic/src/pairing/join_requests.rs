@@ -1,4 +1,9 @@
 //! Join requests at a host: open requests, remembered refusals, and certificates in delivery.
+//!
+//! The *host* is the admin that a *joiner* asks for admission. Any stranger on the LAN can ask, so
+//! requests are limited and expire. Each request takes one of a few *slots*, which stays occupied
+//! for a moment if the request ends early. The `host` module runs the protocol on top of this
+//! bookkeeping.
 
 use std::{collections::BTreeMap, net::IpAddr, time::Duration};
 
@@ -17,11 +22,17 @@ use crate::message::{Commitment, Hello, HostProof, Nonce, Refusal};
 #[derive(Debug, Default)]
 pub(super) struct JoinRequests {
     requests: BTreeMap<NodeId, JoinRequest>,
-    /// Slots of requests that ended early: the source address, and the time at which the slot
-    /// becomes free.
-    cooldowns: Vec<(IpAddr, Instant)>,
+    cooldowns: Vec<Cooldown>,
     refusals: BTreeMap<NodeId, RefusedRequest>,
     issued: BTreeMap<NodeId, IssuedCertificate>,
+}
+
+/// Slot that a request which ended early still occupies.
+#[derive(Debug)]
+struct Cooldown {
+    /// Address from which the request came.
+    source: IpAddr,
+    free_at: Instant,
 }
 
 /// Join request of a node.
@@ -31,9 +42,11 @@ pub(super) struct JoinRequest {
     pub(super) host_nonce: Nonce,
     pub(super) stage: RequestStage,
     pub(super) approval: Approval,
+    /// Address from which the request came.
     source: IpAddr,
     requested_at: Instant,
     expires: Instant,
+    /// Expiry by the wall clock, for display; meaningful once the code is shown.
     expires_wall: Wall,
 }
 
@@ -46,9 +59,11 @@ pub(super) enum RequestStage {
     Shown(Nonce, PairingCode),
 }
 
-/// First of the two decisions that admit a node.
+/// Decision that has been made so far. A node is admitted once the users of both sides agree, in
+/// either order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Approval {
+    /// Neither user has decided.
     Open,
     /// A user of this node accepted the joiner with a role.
     Accepted(Role),
@@ -116,32 +131,34 @@ impl JoinRequests {
         host_nonce: Nonce,
     ) -> Result<(), Refusal> {
         self.check_room(now.at, node, source)?;
+
         self.close(node);
         self.issued.remove(&node);
-        let expires = now.at + Self::REVEAL_TIMEOUT;
-        let requested_at = now.at;
-        let expires_wall = now.wall;
-        let stage = RequestStage::Sealed(commitment);
+
         let request = JoinRequest {
             hello,
             host_nonce,
-            stage,
+            stage: RequestStage::Sealed(commitment),
             approval: Approval::Open,
             source,
-            requested_at,
-            expires,
-            expires_wall,
+            requested_at: now.at,
+            expires: now.at + Self::REVEAL_TIMEOUT,
+            expires_wall: now.wall,
         };
         self.requests.insert(node, request);
         Ok(())
     }
 
+    /// Checks that a node may open a request now, and that a slot is free for it.
     fn check_room(&self, at: Instant, node: NodeId, source: IpAddr) -> Result<(), Refusal> {
         let is_backing_off = self.refusals.get(&node).is_some_and(|refusal| refusal.until > at);
         let is_full = self.requests.len() + self.cooldowns.len() >= Self::CAPACITY;
+
+        // The share is per address, because a stranger can create any number of node keys.
         let open = self.requests.values().filter(|request| request.source == source).count();
-        let cooling = self.cooldowns.iter().filter(|(address, _)| *address == source).count();
+        let cooling = self.cooldowns.iter().filter(|cooldown| cooldown.source == source).count();
         let exceeds_share = open + cooling >= Self::MAX_PER_SOURCE;
+
         if is_backing_off || is_full || exceeds_share { Err(Refusal::Busy) } else { Ok(()) }
     }
 
@@ -164,35 +181,43 @@ impl JoinRequests {
         }
     }
 
-    /// Closes a request without a result.
+    /// Closes a request without a result; returns `false` if the node has no request.
     pub(super) fn close(&mut self, node: NodeId) -> bool {
-        let request = self.requests.remove(&node);
-        self.cooldowns.extend(
-            request
-                .iter()
-                .map(|request| (request.source, request.requested_at + Self::SLOT_COOLDOWN)),
-        );
-        request.is_some()
+        let Some(request) = self.requests.remove(&node) else { return false };
+
+        let free_at = request.requested_at + Self::SLOT_COOLDOWN;
+        self.cooldowns.push(Cooldown { source: request.source, free_at });
+        true
     }
 
     /// Refuses a request; the back-off before the next request doubles with every refusal.
     pub(super) fn refuse(&mut self, at: Instant, node: NodeId, reason: Refusal) {
         self.close(node);
-        let count = self.refusals.get(&node).map_or(0, |refusal| refusal.count);
-        let back_off = Self::MIN_BACK_OFF.saturating_mul(1 << count.min(6)).min(Self::MAX_BACK_OFF);
+
+        let earlier_refusals = self.refusal_count(node);
+        let factor = 1 << earlier_refusals.min(6);
+        let back_off = Self::MIN_BACK_OFF.saturating_mul(factor).min(Self::MAX_BACK_OFF);
+
+        // The refusal outlives its back-off, so that the next refusal can double it.
         let until = at + back_off;
-        let count = count.saturating_add(1);
         let expires = until + Self::MAX_BACK_OFF;
+        let count = earlier_refusals.saturating_add(1);
         self.add_refusal(node, RefusedRequest { reason, count, until, expires });
+    }
+
+    fn refusal_count(&self, node: NodeId) -> u32 {
+        self.refusals.get(&node).map_or(0, |refusal| refusal.count)
     }
 
     fn add_refusal(&mut self, node: NodeId, refusal: RefusedRequest) {
         self.refusals.insert(node, refusal);
-        if self.refusals.len() > Self::REFUSALS_CAPACITY {
-            let earliest_refusal = self.refusals.iter().min_by_key(|(_, refusal)| refusal.until);
-            if let Some(node) = earliest_refusal.map(|(node, _)| *node) {
-                self.refusals.remove(&node);
-            }
+        if self.refusals.len() <= Self::REFUSALS_CAPACITY {
+            return;
+        }
+
+        let earliest = self.refusals.iter().min_by_key(|(_, refusal)| refusal.until);
+        if let Some((&evicted, _)) = earliest {
+            self.refusals.remove(&evicted);
         }
     }
 
@@ -206,6 +231,7 @@ impl JoinRequests {
     ) {
         self.requests.remove(&node);
         self.refusals.remove(&node);
+
         let until = at + Pairing::REQUEST_TIMEOUT;
         self.issued.insert(node, IssuedCertificate { certificate, redemption, until });
     }
@@ -241,14 +267,21 @@ impl JoinRequests {
             .filter(|(_, request)| request.expires <= at)
             .map(|(node, _)| *node)
             .collect();
+
         for node in expired_nodes {
             self.close(node);
-            let count = self.refusals.get(&node).map_or(0, |refusal| refusal.count);
-            let reason = Refusal::Expired;
-            let expires = at + Self::MAX_BACK_OFF;
-            self.add_refusal(node, RefusedRequest { reason, count, until: at, expires });
+
+            // The expiry is remembered so that the joiner learns of it, but it causes no back-off.
+            let refusal = RefusedRequest {
+                reason: Refusal::Expired,
+                count: self.refusal_count(node),
+                until: at,
+                expires: at + Self::MAX_BACK_OFF,
+            };
+            self.add_refusal(node, refusal);
         }
-        self.cooldowns.retain(|(_, free_at)| *free_at > at);
+
+        self.cooldowns.retain(|cooldown| cooldown.free_at > at);
         self.refusals.retain(|_, refusal| refusal.expires > at);
         self.issued.retain(|_, issued| issued.until > at);
     }
@@ -257,31 +290,34 @@ impl JoinRequests {
         let requests = self.requests.values().map(|request| request.expires);
         let refusals = self.refusals.values().map(|refusal| refusal.expires);
         let issued = self.issued.values().map(|issued| issued.until);
-        let cooldowns = self.cooldowns.iter().map(|(_, free_at)| *free_at);
+        let cooldowns = self.cooldowns.iter().map(|cooldown| cooldown.free_at);
+
         requests.chain(refusals).chain(issued).chain(cooldowns).min()
     }
 
+    /// Returns the requests whose codes are shown to users.
     pub(super) fn view(&self) -> Vec<RequestView> {
-        self.requests
-            .iter()
-            .filter_map(|(node, request)| match &request.stage {
-                RequestStage::Shown(_, code) => Some(RequestView {
-                    node: *node,
-                    name: request.hello.name.clone(),
-                    os: request.hello.os.clone(),
-                    digits: code.digits.clone(),
-                    words: code.words.clone(),
-                    expires: request.expires_wall,
-                    host: None,
-                    progress: match request.approval {
-                        Approval::Open => RequestProgress::Open,
-                        Approval::Accepted(_) => RequestProgress::Accepted,
-                        Approval::Confirmed => RequestProgress::Confirmed,
-                    },
-                }),
-                RequestStage::Sealed(_) => None,
-            })
-            .collect()
+        let mut views = Vec::new();
+        for (node, request) in &self.requests {
+            let RequestStage::Shown(_, code) = &request.stage else { continue };
+
+            views.push(RequestView {
+                node: *node,
+                name: request.hello.name.clone(),
+                os: request.hello.os.clone(),
+                digits: code.digits.clone(),
+                words: code.words.clone(),
+                expires: request.expires_wall,
+                host: None,
+                progress: match request.approval {
+                    Approval::Open => RequestProgress::Open,
+                    Approval::Accepted(_) => RequestProgress::Accepted,
+                    Approval::Confirmed => RequestProgress::Confirmed,
+                },
+            });
+        }
+
+        views
     }
 }
 

@@ -1,4 +1,8 @@
 //! Identity of a node during pairing: name, cluster and certificate.
+//!
+//! Pairing has no access to the roster, so the node passes it this summary whenever something in it
+//! changes. It is all that pairing needs to introduce the node, and to issue and check
+//! certificates.
 
 use std::collections::BTreeSet;
 
@@ -39,6 +43,7 @@ impl LocalIdentity {
         self.certificate.cluster
     }
 
+    /// Returns the message by which this node introduces itself to nearby nodes.
     pub(super) fn hello(&self) -> Hello {
         Hello {
             name: self.name.clone(),
@@ -70,10 +75,16 @@ impl LocalIdentity {
         node: NodeId,
         certificate: &Certificate,
     ) -> Result<(), Refusal> {
-        if !certificate.verify(self.cluster(), wall).is_ok_and(|(subject, _)| subject == node) {
+        let (subject, _) =
+            certificate.verify(self.cluster(), wall).map_err(|_| Refusal::BadCertificate)?;
+        if subject != node {
             return Err(Refusal::BadCertificate);
         }
-        if self.revoked.valid_part(certificate).is_some() { Ok(()) } else { Err(Refusal::Revoked) }
+        if self.revoked.valid_part(certificate).is_none() {
+            return Err(Refusal::Revoked);
+        }
+
+        Ok(())
     }
 }
 

@@ -1,4 +1,9 @@
 //! State machine of pairing.
+//!
+//! Nodes meet in the lobby, a network that any node on the LAN may enter. A node that asks to be
+//! admitted to a cluster is the joiner, and the member that it asks is the host. This file takes
+//! the inputs, exchanges hellos, and lets the members of one cluster recognize each other. After
+//! each input, the node collects the resulting work with `take_output`.
 
 use std::{
     collections::{BTreeMap, VecDeque},
@@ -36,20 +41,25 @@ pub struct Pairing {
     /// Configured join key, until this node is in the cluster of the key or changes its cluster.
     pub(super) join_key: Option<InviteKey>,
     pub(super) rng: ChaCha20Rng,
+    /// Membership, names and addresses of this node; `None` until `set_identity` is called.
     pub(super) identity: Option<LocalIdentity>,
+    /// Description of this node for the lobby, derived from `identity`.
     pub(super) hello: Option<Hello>,
     pub(super) nearby: Nearby,
+    /// Requests that this node has received as a host.
     pub(super) join_requests: JoinRequests,
     pub(super) invites: Invites,
+    /// Request that this node has made as a joiner.
     pub(super) attempt: Option<JoinAttempt>,
     /// Certificate for the cluster that this node is joining, until `identity` contains it.
     pub(super) new_certificate: Option<Certificate>,
     pending: BTreeMap<Ticket, PendingRequest>,
+    /// Number of tickets issued so far.
     tickets: u64,
     outputs: VecDeque<PairingOutput>,
 }
 
-/// Pending lobby request.
+/// Lobby request of this node that has not been answered yet.
 #[derive(Clone, Copy, Debug)]
 struct PendingRequest {
     to: NodeId,
@@ -57,6 +67,7 @@ struct PendingRequest {
     sent_at: Instant,
 }
 
+/// Purpose of a request, which decides how its answer is handled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum PendingRequestKind {
     /// Hello to a node that was discovered by this method.
@@ -76,8 +87,8 @@ impl Pairing {
     const PROVE_INTERVAL: Duration = Duration::from_secs(5);
     /// Minimum interval between hellos that discovery causes, per node.
     const MIN_HELLO_INTERVAL: Duration = Duration::from_secs(5);
-    /// Maximum number of pending lobby requests; beyond, a discovered node waits for its next
-    /// discovery.
+    /// Maximum number of pending lobby requests. At the limit, a discovered node is not contacted
+    /// until it is discovered again.
     const PENDING_CAPACITY: usize = 256;
     /// Time after which a pending request is dropped; the lobby reports a failure long before.
     const PENDING_TIMEOUT: Duration = Duration::from_secs(60);
@@ -103,7 +114,8 @@ impl Pairing {
         }
     }
 
-    /// Replaces the invites by those of the shared values; follows every [`Self::set_identity`].
+    /// Replaces the known invites with the invites stored in the shared values. Call this after
+    /// every [`Self::set_identity`].
     pub fn set_invites(&mut self, now: Now, invites: Vec<(InviteId, InviteRecord)>) {
         self.invites.clear();
         for (id, invite) in invites {
@@ -117,46 +129,50 @@ impl Pairing {
         if self.new_certificate.as_ref() == Some(&identity.certificate) {
             self.new_certificate = None;
         }
+
         let has_changed_cluster =
             self.cluster().is_some_and(|cluster| cluster != identity.cluster());
         if has_changed_cluster {
             self.reset_requests();
         }
-        self.join_key =
-            self.join_key.filter(|key| !has_changed_cluster && key.cluster != identity.cluster());
+        let is_in_cluster_of_key =
+            self.join_key.is_some_and(|key| key.cluster == identity.cluster());
+        if has_changed_cluster || is_in_cluster_of_key {
+            self.join_key = None;
+        }
+
         let hello = identity.hello();
         if self.hello.as_ref() != Some(&hello) {
             self.outputs.push_back(PairingOutput::SetHello(hello.clone()));
         }
         self.hello = Some(hello);
         self.identity = Some(identity);
+
         let neighbours: Vec<NodeId> = self.nearby.iter().map(|(node, _)| node).collect();
         for node in neighbours {
             self.prove_to_member(now, node);
         }
+
         self.advance(now);
     }
 
     /// Handles a node found by discovery.
     pub fn on_found(&mut self, now: Now, discovered_node: DiscoveredNode) {
-        if discovered_node.node != self.me {
-            self.nearby.record_discovery(discovered_node.node, discovered_node.by);
-            let neighbour = self.nearby.get(discovered_node.node);
-            let is_member =
-                neighbour.is_some_and(|neighbour| Some(neighbour.hello.cluster) == self.cluster());
-            let was_greeted_recently = neighbour
-                .is_some_and(|neighbour| now.at < neighbour.last_hello + Self::MIN_HELLO_INTERVAL);
-            if is_member {
-                self.prove(now, discovered_node.node);
-            } else if !was_greeted_recently {
-                self.send_hello(now, discovered_node.node, discovered_node.by);
+        let DiscoveredNode { node, by } = discovered_node;
+        if node != self.me {
+            self.nearby.record_discovery(node, by);
+            if self.claims_same_cluster(node) {
+                self.prove(now, node);
+            } else if !self.was_greeted_recently(now, node) {
+                self.send_hello(now, node, by);
             }
         }
+
         self.advance(now);
     }
 
-    /// Handles a lobby request; exactly one [`PairingOutput::Answer`] follows. `admins` are
-    /// referrals for a joiner that this node may not admit.
+    /// Handles a lobby request; exactly one [`PairingOutput::Answer`] follows. If this node may not
+    /// admit members, it refers a joiner to `admins`.
     pub fn on_lobby_request(
         &mut self,
         now: Now,
@@ -167,11 +183,13 @@ impl Pairing {
         admins: Vec<Referral>,
     ) {
         self.sweep(now);
+
         let mut answer = self.answer(now, from, source, request);
         if answer == LobbyAnswer::Refused(Refusal::CannotAdmit) && !admins.is_empty() {
             answer = LobbyAnswer::Referred(admins);
         }
         self.outputs.push_back(PairingOutput::Answer { ticket, answer });
+
         self.advance(now);
     }
 
@@ -183,6 +201,7 @@ impl Pairing {
         result: Result<LobbyAnswer, LobbyFailure>,
     ) {
         self.sweep(now);
+
         if let Some(request) = self.pending.remove(&ticket) {
             match request.kind {
                 PendingRequestKind::Greet(by) => self.on_greeted(now, request.to, by, result),
@@ -194,6 +213,7 @@ impl Pairing {
                 }
             }
         }
+
         self.advance(now);
     }
 
@@ -210,6 +230,7 @@ impl Pairing {
         let nearby = self.nearby.next_timeout(self.cluster());
         let attempt_timeout = self.attempt.as_ref().and_then(JoinAttempt::next_timeout);
         let candidate = self.candidate(Instant::default()).map(|candidate| candidate.due);
+
         [
             pending,
             nearby,
@@ -274,6 +295,7 @@ impl Pairing {
     ) -> Ticket {
         let ticket = Ticket(1 << 63 | self.tickets);
         self.tickets += 1;
+
         self.pending.insert(ticket, PendingRequest { to, kind, sent_at: now.at });
         self.outputs.push_back(PairingOutput::Request { ticket, to, request });
         ticket
@@ -290,6 +312,7 @@ impl Pairing {
         if node == self.me || self.identity.is_none() {
             return;
         }
+
         self.nearby.record_hello(now, node, by, hello);
         self.prove_to_member(now, node);
     }
@@ -300,9 +323,19 @@ impl Pairing {
         self.attempt = None;
     }
 
+    /// Whether the latest hello of `node` named this node's cluster. A hello is not a proof.
+    fn claims_same_cluster(&self, node: NodeId) -> bool {
+        let Some(neighbour) = self.nearby.get(node) else { return false };
+        Some(neighbour.hello.cluster) == self.cluster()
+    }
+
+    fn was_greeted_recently(&self, now: Now, node: NodeId) -> bool {
+        let Some(neighbour) = self.nearby.get(node) else { return false };
+        now.at < neighbour.last_hello + Self::MIN_HELLO_INTERVAL
+    }
+
     fn prove_to_member(&mut self, now: Now, node: NodeId) {
-        let cluster = self.cluster();
-        if self.nearby.get(node).is_some_and(|neighbour| Some(neighbour.hello.cluster) == cluster) {
+        if self.claims_same_cluster(node) {
             self.prove(now, node);
         }
     }
@@ -320,15 +353,19 @@ impl Pairing {
 
     fn send_hello(&mut self, now: Now, node: NodeId, by: DiscoveryMethod) {
         let Some(hello) = self.hello.clone() else { return };
+
+        // The time is recorded even if no hello is sent below, or the hello would stay due.
         if let Some(neighbour) = self.nearby.get_mut(node) {
             neighbour.last_hello = now.at;
         }
+
         let is_under_way = self.pending.values().any(|request| {
             request.to == node && matches!(request.kind, PendingRequestKind::Greet(_))
         });
         if is_under_way || self.pending.len() >= Self::PENDING_CAPACITY {
             return;
         }
+
         self.send(now, node, PendingRequestKind::Greet(by), LobbyRequest::Hello(hello));
     }
 
@@ -348,19 +385,23 @@ impl Pairing {
     fn prove(&mut self, now: Now, node: NodeId) {
         let Some(identity) = &self.identity else { return };
         let Some(neighbour) = self.nearby.get_mut(node) else { return };
+
         let is_too_early =
             neighbour.proven_at.is_some_and(|proven_at| now.at < proven_at + Self::PROVE_INTERVAL);
         if is_too_early || self.pending.len() >= Self::PENDING_CAPACITY {
             return;
         }
+
         neighbour.proven_at = Some(now.at);
         let certificate = identity.certificate.clone();
         let request = LobbyRequest::Admit { certificate, addresses: identity.addresses.clone() };
         self.send(now, node, PendingRequestKind::Prove, request);
     }
 
+    /// Handles the answer to a proof of membership, in which the other node proves its own.
     fn on_proven(&mut self, now: Now, from: NodeId, result: Result<LobbyAnswer, LobbyFailure>) {
         let Some(identity) = &self.identity else { return };
+
         match result {
             Ok(LobbyAnswer::Admitted { certificate, addresses }) => {
                 if identity.check_member(now.wall, from, &certificate).is_ok() {
@@ -385,10 +426,12 @@ impl Pairing {
         if let Some(neighbour) = self.nearby.get_mut(node) {
             neighbour.proven_at = Some(now.at);
         }
+
         let addresses = sanitize_addresses(addresses);
         self.push(PairingOutput::MemberMet { node, certificate, addresses });
     }
 
+    /// Drops the nearby nodes, requests and invites that have expired.
     fn sweep(&mut self, now: Now) {
         self.nearby.sweep(now.at);
         self.join_requests.sweep(now.at);
@@ -399,11 +442,13 @@ impl Pairing {
     /// Runs the steps that are due, at the end of every input.
     pub(super) fn advance(&mut self, now: Now) {
         self.sweep(now);
+
         if let Some(cluster) = self.cluster() {
             for (node, by) in self.nearby.due(now.at, cluster) {
                 self.send_hello(now, node, by);
             }
         }
+
         self.advance_join_request(now);
     }
 }

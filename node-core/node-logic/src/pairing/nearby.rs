@@ -1,4 +1,8 @@
 //! Nearby nodes known from the lobby, with the results of join requests to them.
+//!
+//! Any node on the LAN may enter the lobby and describe itself in a hello. Hellos are therefore
+//! untrusted: the table is bounded, its entries expire, and names are cleaned before a user sees
+//! them.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -20,6 +24,7 @@ pub(super) struct Nearby {
 #[derive(Debug)]
 pub(super) struct NearbyNode {
     pub(super) hello: Hello,
+    /// How the node was found; `Inbound` if it is known only from its own hello.
     source: DiscoveryMethod,
     /// Time of the latest hello received from the node.
     seen: Now,
@@ -46,8 +51,7 @@ impl Nearby {
     /// Maximum back-off for automatic join requests.
     const MAX_BACK_OFF: Duration = Duration::from_hours(1);
 
-    /// Records a hello. A full table evicts the oldest node known only from its own hello, then the
-    /// oldest discovered node; a hello alone evicts no discovered node.
+    /// Records a hello. If the table is full, a new node evicts another node or is ignored.
     pub(super) fn record_hello(
         &mut self,
         now: Now,
@@ -56,7 +60,9 @@ impl Nearby {
         hello: Hello,
     ) {
         let hello = hello.sanitized();
+
         if let Some(neighbour) = self.neighbours.get_mut(&node) {
+            // An offer of membership ends when the node changes its cluster.
             neighbour.offers &= neighbour.hello.cluster == hello.cluster;
             neighbour.hello = hello;
             neighbour.seen = now;
@@ -65,9 +71,11 @@ impl Nearby {
             }
             return;
         }
+
         if self.neighbours.len() >= Self::CAPACITY && !self.ensure_capacity(by) {
             return;
         }
+
         let neighbour = NearbyNode {
             hello,
             source: by,
@@ -84,17 +92,19 @@ impl Nearby {
     /// Evicts a node to make room for one discovered `by` this method; returns `false` if none may
     /// be evicted.
     fn ensure_capacity(&mut self, by: DiscoveryMethod) -> bool {
-        let victim = self
-            .neighbours
+        // Nodes known only from their own hello go first, and among equals the longest silent.
+        let candidate = self
             .iter()
-            .min_by_key(|(_, neighbour)| {
-                (neighbour.source != DiscoveryMethod::Inbound, neighbour.seen.at)
-            })
-            .filter(|(_, victim)| {
-                by != DiscoveryMethod::Inbound || victim.source == DiscoveryMethod::Inbound
-            })
-            .map(|(node, _)| *node);
-        victim.and_then(|node| self.neighbours.remove(&node)).is_some()
+            .min_by_key(|(_, neighbour)| (neighbour.was_discovered(), neighbour.seen.at));
+        let Some((node, neighbour)) = candidate else { return false };
+
+        // Anyone can send hellos, so a hello alone must not displace a discovered node.
+        if by == DiscoveryMethod::Inbound && neighbour.was_discovered() {
+            return false;
+        }
+
+        self.neighbours.remove(&node);
+        true
     }
 
     /// Records the discovery of a node that may have been known only from its own hello.
@@ -131,6 +141,7 @@ impl Nearby {
             .collect()
     }
 
+    /// Returns the earliest time at which a node expires or is due for a hello.
     pub(super) fn next_timeout(&self, cluster: Option<ClusterId>) -> Option<Instant> {
         let expiry_times = self.neighbours.values().map(NearbyNode::expires_at);
         let hello_times = self
@@ -146,22 +157,29 @@ impl Nearby {
     /// Nodes that claim the same cluster are left out. So are members, because their last hello may
     /// precede their admission.
     pub(super) fn view(&self, identity: Option<&LocalIdentity>) -> Vec<NearbyView> {
-        let is_member = |node: NodeId, neighbour: &NearbyNode| {
-            identity.is_some_and(|identity| {
+        let mut views = Vec::new();
+        for (node, neighbour) in self.iter() {
+            let is_member = identity.is_some_and(|identity| {
                 identity.members.contains(&node) || neighbour.hello.cluster == identity.cluster()
-            })
-        };
-        self.iter()
-            .filter(|(node, neighbour)| !is_member(*node, neighbour))
-            .map(|(node, neighbour)| neighbour.view(node))
-            .collect()
+            });
+            if !is_member {
+                views.push(neighbour.view(node));
+            }
+        }
+
+        views
     }
 }
 
 impl NearbyNode {
+    /// Whether the node is known from more than its own hello.
+    fn was_discovered(&self) -> bool {
+        self.source != DiscoveryMethod::Inbound
+    }
+
     /// Returns `true` if the local node sends periodic hellos to this node.
     fn needs_hellos(&self, cluster: ClusterId) -> bool {
-        self.hello.cluster != cluster && self.source != DiscoveryMethod::Inbound
+        self.hello.cluster != cluster && self.was_discovered()
     }
 
     fn expires_at(&self) -> Instant {
@@ -221,6 +239,10 @@ impl Hello {
 
 /// Returns at most `len` printable characters of `text`.
 pub(super) fn sanitize(text: &str, len: usize) -> String {
-    let changes_direction = |c| matches!(c, '\u{200e}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
     text.chars().filter(|c| !c.is_control() && !changes_direction(*c)).take(len).collect()
+}
+
+/// Whether `c` is a Unicode control that changes the direction of the surrounding text.
+fn changes_direction(c: char) -> bool {
+    matches!(c, '\u{200e}'..='\u{200f}' | '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}')
 }

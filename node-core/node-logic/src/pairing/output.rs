@@ -1,4 +1,7 @@
 //! Outputs of pairing.
+//!
+//! Pairing performs no I/O, and queues these outputs for the node to execute. They concern two
+//! networks: the lobby, which any node on the LAN may enter, and the fabric of certified members.
 
 use covey_types::{
     certificate::Certificate,

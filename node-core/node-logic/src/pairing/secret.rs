@@ -2,7 +2,8 @@
 //!
 //! The secret yields an Ed25519 key pair. The joiner signs with the private key, and the members
 //! store the public key, the verifier. The host proves in turn that it knows the verifier, which is
-//! never sent in the lobby: an admin that was removed before the invite existed cannot pose as a host.
+//! never sent in the lobby: an admin that was removed before the invite existed cannot pose as a
+//! host.
 
 use covey_types::{certificate::Certificate, ids::NodeId};
 use ed25519_dalek::{Signature, Signer as _, SigningKey, VerifyingKey};
@@ -42,15 +43,21 @@ impl InviteKey {
     /// Returns the key with its last four bytes derived from the others and from the latest
     /// succession in `certificate`; unchanged if there is no succession.
     ///
-    /// Any member knows the verifier and can sign a succession for itself. A joiner therefore
-    /// accepts only the succession that the creator of the invite had.
+    /// A succession is the link by which a member makes itself an admin after the loss of all
+    /// admins. Any member knows the verifier and can sign such a link. A joiner therefore accepts
+    /// only the succession that the creator of the invite had.
     pub(super) fn bound_to(mut self, certificate: &Certificate) -> Self {
-        if let Some(link) = certificate.links.iter().rfind(|link| link.is_succession()) {
-            let (random, tag) = self.secret.split_at_mut(12);
-            let material = [&*random, link.node.0.as_slice(), link.signature.0.as_slice()].concat();
-            let hash = blake3::derive_key("covey pairing 1 succession", &material);
-            tag.iter_mut().zip(hash).for_each(|(to, from)| *to = from);
+        let Some(link) = certificate.links.iter().rfind(|link| link.is_succession()) else {
+            return self;
+        };
+
+        let (random, tag) = self.secret.split_at_mut(12);
+        let material = [&*random, link.node.0.as_slice(), link.signature.0.as_slice()].concat();
+        let hash = blake3::derive_key("covey pairing 1 succession", &material);
+        for (tag_byte, hash_byte) in tag.iter_mut().zip(hash) {
+            *tag_byte = hash_byte;
         }
+
         self
     }
 
@@ -58,6 +65,7 @@ impl InviteKey {
         Verifier(self.signing_key().verifying_key().to_bytes())
     }
 
+    /// Creates the joiner's proof that it knows the secret.
     pub(super) fn prove(&self, context: &ProofContext) -> JoinerProof {
         let signature = self.signing_key().sign(&context.bytes());
         JoinerProof { invite: self.id(), signature: [*signature.r_bytes(), *signature.s_bytes()] }
@@ -71,20 +79,25 @@ impl InviteKey {
 
 impl Verifier {
     fn id(&self) -> InviteId {
-        let mut id = [0; 16];
         let hash = blake3::derive_key("covey pairing 1 invite id", &self.0);
-        id.iter_mut().zip(hash).for_each(|(to, from)| *to = from);
+
+        let mut id = [0; 16];
+        for (id_byte, hash_byte) in id.iter_mut().zip(hash) {
+            *id_byte = hash_byte;
+        }
         InviteId(id)
     }
 
     /// Returns `true` if a holder of the secret created `proof` for `context`.
     pub(super) fn confirms_joiner(&self, context: &ProofContext, proof: &JoinerProof) -> bool {
+        let Ok(key) = VerifyingKey::from_bytes(&self.0) else { return false };
+
         let [r, s] = proof.signature;
         let signature = Signature::from_components(r, s);
-        VerifyingKey::from_bytes(&self.0)
-            .is_ok_and(|key| key.verify_strict(&context.bytes(), &signature).is_ok())
+        key.verify_strict(&context.bytes(), &signature).is_ok()
     }
 
+    /// Creates the host's proof that it knows the verifier.
     pub(super) fn prove(&self, context: &ProofContext) -> HostProof {
         HostProof(*self.mac(context).as_bytes())
     }

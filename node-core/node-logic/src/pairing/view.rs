@@ -16,6 +16,7 @@ use crate::message::{DiscoveryMethod, Refusal};
 pub struct PairingView {
     /// Nearby nodes that this node can be paired with, without members.
     pub nearby: Vec<NearbyView>,
+    /// Requests of other nodes to join this cluster.
     pub requests: Vec<RequestView>,
     /// Join request of this node, if any.
     pub own_request: Option<OwnRequestView>,
@@ -29,6 +30,7 @@ pub struct NearbyView {
     pub name: String,
     pub cluster: ClusterId,
     pub cluster_name: String,
+    /// Number of members in the node's cluster.
     pub members: u16,
     /// `true` if the node may admit members.
     pub admits: bool,
@@ -38,7 +40,7 @@ pub struct NearbyView {
     pub discovered_by: DiscoveryMethod,
     /// Time of the latest hello.
     pub seen: Wall,
-    /// `true` if a user there offers this node the membership.
+    /// Whether a user of the nearby node has asked this node to join its cluster.
     pub offers: bool,
 }
 

@@ -1,4 +1,7 @@
 //! Identity of a problem, and the shared values that are stored under it.
+//!
+//! A problem is computed anew on each request. What must be remembered about it is replicated
+//! under its key: the alert, a user's dismissal, and a receipt for each receiver of notifications.
 
 use covey_types::{
     alert::{AlertRule, Subject},
@@ -30,8 +33,11 @@ pub enum ProblemCommand {
 
 impl ProblemKey {
     pub(crate) fn alert<'a>(&self, gossip: &'a GossipState) -> Option<&'a Alert> {
-        let value = gossip.shared().get(&SharedKey::Alert(self.rule, self.subject.clone()))?;
-        if let SharedValue::Alert(alert) = value { Some(alert) } else { None }
+        let key = SharedKey::Alert(self.rule, self.subject.clone());
+        match gossip.shared().get(&key)? {
+            SharedValue::Alert(alert) => Some(alert),
+            _ => None,
+        }
     }
 
     pub(crate) fn active_alert<'a>(&self, gossip: &'a GossipState) -> Option<&'a Alert> {
@@ -39,14 +45,24 @@ impl ProblemKey {
     }
 
     pub(crate) fn dismissal<'a>(&self, gossip: &'a GossipState) -> Option<&'a Dismissal> {
-        let value = gossip.shared().get(&SharedKey::Dismissal(self.rule, self.subject.clone()))?;
-        if let SharedValue::Dismissal(dismissal) = value { Some(dismissal) } else { None }
+        let key = SharedKey::Dismissal(self.rule, self.subject.clone());
+        match gossip.shared().get(&key)? {
+            SharedValue::Dismissal(dismissal) => Some(dismissal),
+            _ => None,
+        }
     }
 
-    pub(crate) fn receipt(&self, gossip: &GossipState, of: ReceiverId) -> Option<ProblemReceipt> {
-        let key = SharedKey::ProblemReceipt(of, self.rule, self.subject.clone());
-        let value = gossip.shared().get(&key)?;
-        if let SharedValue::ProblemReceipt(receipt) = value { Some(*receipt) } else { None }
+    /// Returns the record of the latest notification about this problem that `receiver` accepted.
+    pub(crate) fn receipt(
+        &self,
+        gossip: &GossipState,
+        receiver: ReceiverId,
+    ) -> Option<ProblemReceipt> {
+        let key = SharedKey::ProblemReceipt(receiver, self.rule, self.subject.clone());
+        match gossip.shared().get(&key)? {
+            SharedValue::ProblemReceipt(receipt) => Some(*receipt),
+            _ => None,
+        }
     }
 }
 

@@ -1,4 +1,8 @@
 //! Notifications, and the state of their delivery to each receiver.
+//!
+//! Messages are not queued. The node computes the next message that each receiver lacks, and the
+//! shell, which does the I/O, attempts the delivery and reports the outcome. Failed attempts are
+//! repeated with exponential back-off.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -35,13 +39,14 @@ pub enum NotificationContent {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DeliveryOutcome {
     pub notification: Notification,
-    /// Reason for the failure, without credentials; `None` if the receiver has accepted the message.
+    /// Reason for the failure, without credentials; `None` if the receiver accepted the message.
     pub error: Option<String>,
 }
 
 /// Attempts of this node, by receiver.
 #[derive(Debug, Default)]
 pub(crate) struct Deliveries {
+    /// Number of completed attempts, successful or not.
     sequences: BTreeMap<ReceiverId, u64>,
     failures: BTreeMap<ReceiverId, DeliveryFailure>,
 }
@@ -49,8 +54,10 @@ pub(crate) struct Deliveries {
 /// Failed attempts since the last success.
 #[derive(Debug)]
 pub(crate) struct DeliveryFailure {
+    /// Time of the first failure.
     pub(crate) since: Wall,
     pub(crate) attempts: u32,
+    /// Error of the latest attempt.
     pub(crate) reason: String,
     pub(crate) retry_at: Instant,
 }
@@ -76,6 +83,8 @@ impl Deliveries {
     /// Records the outcome of an attempt. The pause after a failure doubles from one second.
     pub(crate) fn record(&mut self, now: Now, receiver: ReceiverId, error: Option<String>) {
         *self.sequences.entry(receiver).or_default() += 1;
+
+        // A success ends the series of failures.
         let earlier = self.failures.remove(&receiver);
         let Some(reason) = error else { return };
 

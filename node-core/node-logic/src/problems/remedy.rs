@@ -1,4 +1,7 @@
 //! Remedies of problems: each is a command line and a button.
+//!
+//! The code that reports a problem attaches its remedies. Clients only display them, so that the
+//! command line and the panel give the same advice without knowing the kind of problem.
 
 use covey_types::{
     agent::SnapshotId,
@@ -9,7 +12,7 @@ use covey_types::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-/// Step against a problem.
+/// Step that a user can take to solve a problem.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct Remedy {
     /// Label of the button.
@@ -24,11 +27,11 @@ pub struct Remedy {
     pub snapshot_taken: Option<Wall>,
 }
 
-/// Place of the panel, or command of the control interface with its arguments.
+/// Effect of a button: it opens a page of the panel, or runs a command of the control interface.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(tag = "command", content = "arguments")]
 pub enum RemedyAction {
-    /// Opens a place of the panel, given as the fragment of its address.
+    /// Opens a page of the panel; `place` is the fragment of its URL.
     #[serde(rename = "open")]
     Open { place: String },
     /// Restarts an agent.
@@ -68,10 +71,12 @@ impl Remedy {
         Self { label, line, action: None, warning: None, snapshot_taken: None }
     }
 
+    /// Creates a remedy whose button runs `action`.
     fn button(label: impl Into<String>, line: &str, action: RemedyAction) -> Self {
         Self { action: Some(action), ..Self::command(label, line) }
     }
 
+    /// Creates a remedy whose button opens the panel at the route `place`.
     fn open(label: impl Into<String>, line: &str, place: &str) -> Self {
         Self::button(label, line, RemedyAction::Open { place: format!("#/{place}") })
     }
@@ -204,7 +209,7 @@ impl Remedy {
     #[must_use]
     pub fn view_versions(agent: &Name) -> Self {
         let place = format!("agents/{agent}?tab=versions");
-        Self::open("View versions", &format!("agent history {agent}"), &place)
+        Self::open("View versions", &format!("history {agent}"), &place)
     }
 
     /// Shows the images of an agent, and their updates.
@@ -276,6 +281,7 @@ impl Remedy {
         let warning = Some(format!(
             "{agent} starts without {lost_data}. If {holder} returns, its version is kept as a conflict."
         ));
+
         let action = RemedyAction::AcceptLoss { name: agent.clone() };
         let remedy = Self::button(label, &format!("data accept-loss {agent}"), action);
         Self { warning, snapshot_taken, ..remedy }

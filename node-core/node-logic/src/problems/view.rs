@@ -1,4 +1,7 @@
 //! Entry of the list of problems.
+//!
+//! The code that detects a problem also words it: it starts with `ProblemView::new`, and adds
+//! details and remedies with the builder methods. Clients show the result as it is.
 
 use covey_types::{
     alert::{AlertRule, ProblemKind, ProblemSeverity, Subject},
@@ -22,7 +25,7 @@ pub struct ProblemView {
     pub detail: String,
     /// Start of the state; `None` if unknown.
     pub since: Option<Wall>,
-    /// Remedies, the first step first.
+    /// Remedies, in the order in which a user should try them.
     pub remedies: Vec<Remedy>,
     /// Rule that identifies the problem together with its subject; `None` if the problem cannot be
     /// dismissed.
@@ -95,28 +98,35 @@ impl ProblemView {
         Some(ProblemKey { rule: self.rule?, subject: self.subject.clone() })
     }
 
-    /// Returns a hash that differs for a problem of the same key that a user has not seen yet, such
-    /// as the next failed update.
+    /// Returns a hash that tells apart problems with the same key. It changes when there is
+    /// something new for a user to see, such as the next failed update.
     pub(crate) fn fingerprint(&self) -> u64 {
         use ProblemKind::{DataConflict, OperationFailed, SecretExposed, UpdateFailed};
 
         let is_incident =
             matches!(self.kind, DataConflict | OperationFailed | SecretExposed | UpdateFailed);
         let text = if is_incident || self.is_notice() { self.text.as_str() } else { "" };
-        let since = self.since.filter(|_| is_incident).map_or(0, |since| since.0);
+        let since = match self.since {
+            Some(since) if is_incident => since.0,
+            _ => 0,
+        };
+
         short_hash(&format!("{} {since} {text}", self.is_notice()))
     }
 
-    /// Names the computer that has worded the problem, so that the sentence is true on every screen.
+    /// Puts the `name` of the reporting computer into the texts, so that they are also true when
+    /// another computer shows them.
     pub(crate) fn on_computer(mut self, name: &str) -> Self {
         for text in [&mut self.text, &mut self.detail] {
             *text = text.replace("this computer", name).replace("This computer", name);
         }
 
         if self.subject.node().is_some() && !self.text.contains(name) {
+            // The sentence has the form "fault: cause", and the name belongs to the fault.
             let end_of_fault = self.text.find(": ").unwrap_or(self.text.len());
             self.text.insert_str(end_of_fault, &format!(" on {name}"));
         }
+
         self
     }
 }

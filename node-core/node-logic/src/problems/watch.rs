@@ -1,4 +1,8 @@
-//! Times for which this node has seen problems open, or ended.
+//! Tracks how long this node has seen each problem open or ended.
+//!
+//! The node consults these times before it raises or resolves an alert, so that a brief change
+//! causes no notification. They also tell when a new steward, the one member that sends the
+//! notifications of the cluster, may begin to send.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -14,7 +18,9 @@ use super::ProblemKey;
 #[derive(Debug, Default)]
 pub(crate) struct ProblemWatch {
     started: Instant,
+    /// Time of the latest evaluation.
     evaluated: Option<Now>,
+    /// Time at which this node became the steward; `None` while it is not the steward.
     steward_since: Option<Instant>,
     open_since: BTreeMap<ProblemKey, Instant>,
     ended_since: BTreeMap<ProblemKey, Instant>,
@@ -48,14 +54,16 @@ impl ProblemWatch {
         if !self.is_current(now) {
             *self = Self { started: now.at, ..Self::default() };
         }
-        self.evaluated = Some(now);
-        self.steward_since = is_steward.then(|| self.steward_since.unwrap_or(now.at));
 
-        let with_start = |starts: &BTreeMap<ProblemKey, Instant>, key: &ProblemKey| {
-            (key.clone(), starts.get(key).copied().unwrap_or(now.at))
-        };
-        self.open_since = open.map(|key| with_start(&self.open_since, key)).collect();
-        self.ended_since = ended.map(|key| with_start(&self.ended_since, key)).collect();
+        self.evaluated = Some(now);
+        if !is_steward {
+            self.steward_since = None;
+        } else if self.steward_since.is_none() {
+            self.steward_since = Some(now.at);
+        }
+
+        self.open_since = start_times(open, &self.open_since, now.at);
+        self.ended_since = start_times(ended, &self.ended_since, now.at);
         self.seen.extend(self.open_since.keys().cloned());
     }
 
@@ -67,8 +75,8 @@ impl ProblemWatch {
         self.ended_since.get(key).is_some_and(|since| now.since(*since) >= span)
     }
 
-    /// Returns `true` if the absence of a problem is evidence: this observation has found the
-    /// problem before, or has lasted for the `detection_time` that it takes to find it.
+    /// Whether this node would see the problem if it existed. That is so if this observation has
+    /// found the problem before, or has lasted for the `detection_time` that it takes to find it.
     pub(crate) fn would_see(
         &self,
         key: &ProblemKey,
@@ -84,9 +92,21 @@ impl ProblemWatch {
             && self.steward_since.is_some_and(|since| now.at.since(since) >= Self::HAND_OVER_TIME)
     }
 
-    /// Compares both clocks, because the monotonic one may stand still during a sleep.
+    /// Whether the latest evaluation is recent enough for the observation to be uninterrupted.
     fn is_current(&self, now: Now) -> bool {
-        let gap = |last: Now| now.at.since(last.at).max(now.wall.since(last.wall));
-        self.evaluated.is_some_and(|last| gap(last) <= Self::MAX_GAP)
+        let Some(last) = self.evaluated else { return false };
+
+        // Both clocks are compared, because the monotonic clock may stand still during a sleep.
+        let gap = now.at.since(last.at).max(now.wall.since(last.wall));
+        gap <= Self::MAX_GAP
     }
+}
+
+/// Maps each of `keys` to its time in `previous`, or to `now` if the key is new.
+fn start_times<'a>(
+    keys: impl Iterator<Item = &'a ProblemKey>,
+    previous: &BTreeMap<ProblemKey, Instant>,
+    now: Instant,
+) -> BTreeMap<ProblemKey, Instant> {
+    keys.map(|key| (key.clone(), previous.get(key).copied().unwrap_or(now))).collect()
 }

@@ -1,4 +1,8 @@
 //! Shared values about problems: alerts, dismissals, and receipts of notifications.
+//!
+//! One member at a time, the steward, raises alerts and sends notifications. These records are
+//! replicated so that its successor knows what has been announced already. The `problems` module
+//! describes the whole process.
 
 use covey_types::{
     alert::{AlertRule, ProblemKind, ProblemSeverity, Subject},
@@ -21,14 +25,15 @@ pub struct Breach {
 /// Record of the latest lasting problem of a rule and a subject.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Alert {
-    /// Counts the problems of the rule and the subject, so concurrent stewards write the same number.
+    /// Number of this occurrence of the problem. It is a count, so that two concurrent stewards
+    /// write the same number.
     pub episode: u64,
     pub raised: Wall,
     /// Only node that sees the problem; `None` if every node derives it.
     pub reporter: Option<NodeId>,
     pub kind: ProblemKind,
     pub severity: ProblemSeverity,
-    /// Sentence of the problem. A reporter keeps this field and the next two current.
+    /// Sentence that states the problem. A reporter keeps it current, like `detail` and `since`.
     pub text: String,
     pub detail: String,
     pub since: Option<Wall>,
@@ -54,10 +59,10 @@ impl Alert {
     }
 }
 
-/// Decision of a user to see the problems of a rule and a subject no longer.
+/// Decision of a user to hide the problems of a rule and a subject.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Dismissal {
-    /// Covers present and future problems. That of a notice does not cover graver ones.
+    /// Covers present and future problems. Dismissing a notice does not hide graver problems.
     Always { only_notices: bool },
     /// Covers the problems that were open at the time.
     Once {

@@ -1,4 +1,7 @@
 //! Amendment of an intent by the host of its agent.
+//!
+//! An intent is what a user wants of an agent: whether it runs, and on which node (its pin). The
+//! node that runs the agent records its own changes separately, and readers apply them on top.
 
 use covey_types::{agent::Intent, hlc::Stamp, ids::NodeId};
 use serde::{Deserialize, Serialize};
@@ -18,7 +21,7 @@ pub struct Amendment {
 }
 
 impl Amendment {
-    /// Returns the amended intent. It runs only if its user asked for that, and keeps the user's pin.
+    /// Returns the amended intent. It runs only if its user wants that, and keeps the user's pin.
     #[must_use]
     pub fn apply(&self, intent: Intent) -> Intent {
         Intent {

@@ -69,14 +69,17 @@ impl<W: Ord + Clone> VectorClock<W> {
     /// Returns the causal order of this clock relative to `other`.
     #[must_use]
     pub fn compare(&self, other: &Self) -> Causality {
-        let covers =
-            |a: &Self, b: &Self| b.0.iter().all(|(writer, count)| a.count(writer) >= *count);
-        match (covers(self, other), covers(other, self)) {
+        match (self.covers(other), other.covers(self)) {
             (true, true) => Causality::Equal,
             (true, false) => Causality::After,
             (false, true) => Causality::Before,
             (false, false) => Causality::Concurrent,
         }
+    }
+
+    /// Whether this clock knows every write that `other` knows.
+    fn covers(&self, other: &Self) -> bool {
+        other.iter().all(|(writer, count)| self.count(writer) >= count)
     }
 
     /// Removes the writers that match `is_settled`.

@@ -1,4 +1,8 @@
 //! Published state of an agent's data on a node, and the decisions of people about data.
+//!
+//! Each node publishes which snapshots of an agent's data folder it stores. From these records,
+//! every member derives the holder, which is the node that used the folder last, and the head,
+//! which is the snapshot that the agent continues from.
 
 use covey_types::{
     ContentId,
@@ -13,8 +17,9 @@ use serde::{Deserialize, Serialize};
 pub struct DataRecord {
     /// Latest holder that the node knows.
     pub holder: Option<Holder>,
-    /// Snapshots from which no other one on the node descends.
+    /// Newest snapshots on the node: no other snapshot there descends from them.
     pub tips: Vec<DataSnapshot>,
+    /// State of the agent's folder, if the node has one.
     pub folder: Option<FolderState>,
     /// Oldest version that still counts as current, because the changes that it lacks are within
     /// the agent's limit for data loss; `None` if there is none, or the folder is not open.
@@ -23,7 +28,8 @@ pub struct DataRecord {
     pub failure: Option<String>,
     /// Reason why the node stores no snapshots of other nodes for now.
     pub refusal: Option<String>,
-    /// Snapshots from before the latest updates, which follow the head to its keepers.
+    /// Snapshots from before the latest updates, for a rollback. They are copied to the nodes that
+    /// store the head.
     #[serde(default)]
     pub ways_back: Vec<DataSnapshot>,
     /// Stage of the latest replacement that the node executes.
@@ -41,7 +47,7 @@ pub struct DataRecord {
 }
 
 impl DataRecord {
-    /// Iterates over the tips that count as a copy.
+    /// Iterates over the undamaged tips, because only they count as a copy.
     pub(crate) fn intact_tips(&self) -> impl Iterator<Item = &DataSnapshot> {
         self.tips.iter().filter(|tip| !self.damaged.contains(&tip.files.content))
     }
@@ -64,12 +70,14 @@ impl Discarded {
     #[must_use]
     pub fn covers(&self, version: &Version) -> bool {
         let Some(kept) = &self.kept else { return self.version.may_descend_from(version) };
+
+        // Ancestors go with the discarded version, unless the kept version may share them.
         *version == self.version
-            || self.version.descends_from(version) && !kept.may_descend_from(version)
+            || (self.version.descends_from(version) && !kept.may_descend_from(version))
     }
 }
 
-/// Latest replacement of an agent's files: an order, which its executor overwrites with the outcome.
+/// Latest replacement of an agent's files: an order that its executor overwrites with the outcome.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum ReplacementRecord {
     /// The signer wants the files replaced.

@@ -1,4 +1,7 @@
-//! Report of a node about the images of a project.
+//! Report of a node about the container images of a compose project.
+//!
+//! The report tells the other members whether the node has the images that it needs to run the
+//! project, and whether it has found newer ones.
 
 use std::collections::BTreeMap;
 
@@ -8,10 +11,10 @@ use serde::{Deserialize, Serialize};
 /// State of the images of one project on a node that runs it, or would take it over.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImageReport {
-    /// Hash of the images that the report is about. A report about other images counts as none.
+    /// Hash of the images that the report is about. A report about other images is ignored.
     pub fingerprint: [u8; 32],
     pub presence: ImagePresence,
-    /// Latest look for newer images.
+    /// Latest check for newer images.
     pub check: Option<ImageCheck>,
 }
 
@@ -27,15 +30,15 @@ pub enum ImagePresence {
     Missing(Excerpt),
 }
 
-/// Result of a look for newer images.
+/// Result of a check for newer images.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ImageCheck {
     pub at: Wall,
     /// Hash of the newer image, by service.
     pub newer: BTreeMap<String, String>,
-    /// Services about whose images nothing is known.
+    /// Services whose images could not be checked.
     pub unchecked: Vec<String>,
-    /// Reason for the first of those.
+    /// Reason why the first service in `unchecked` could not be checked.
     pub error: Option<Excerpt>,
 }
 

@@ -1,4 +1,9 @@
 //! Keys and values of replicated data.
+//!
+//! Gossip replicates two kinds of data. A node record is published by one node about itself. A
+//! shared value is stored on every disk, and the write with the latest stamp (hybrid-clock time and
+//! writer) wins. Each enum of keys or values ends with a `Later` variant, which holds entries that
+//! only a newer version of Covey understands.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -53,7 +58,8 @@ pub enum NodeRecordKey {
     Data(Name),
     /// Requirements of agents that the node does not meet.
     Unmet,
-    /// Spare of a service on the node.
+    /// Spare of a service on the node: a second instance that answers while the node of the first
+    /// is suspect.
     Spare(Name),
     /// Images of a project on the node, by the name of its specification.
     Images(Name),
@@ -134,8 +140,8 @@ pub struct StartFailure {
 impl StartFailure {
     /// Time for which other nodes are preferred.
     pub const LIFETIME: Duration = Duration::from_mins(10);
-    /// Phrase by which the host marks the error of a pull that reached its registry. Registries
-    /// limit such requests, so they are repeated at growing intervals.
+    /// Phrase by which the runner marks the error of an image pull that reached its registry.
+    /// Registries limit such requests, so they are repeated at growing intervals.
     pub const REFUSED_PULL: &str = "cannot be pulled";
 }
 
@@ -255,7 +261,8 @@ pub enum SharedKey {
     Later(Arc<LaterValue<Self>>),
 }
 
-/// Placement of an agent by a steward, valid while the node may run the agent.
+/// Placement of an agent by a steward, the member that decides for the agent's namespace. It is
+/// valid while the node may run the agent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AgentAssignment {
     pub node: NodeId,
@@ -334,7 +341,7 @@ pub enum SharedValue {
     Invite(Arc<InviteRecord>),
     /// Readers of a secret.
     SecretReaders(Arc<Audience>),
-    /// Certificates that end with a succession, oldest first. They count on the writer alone.
+    /// Certificates that end with a succession, oldest first. Only their writer acts on them.
     Successors(Arc<Vec<Certificate>>),
     /// Amendment of the intent of an agent or a replica.
     Amendment(Arc<Amendment>),
@@ -382,8 +389,10 @@ impl SharedKey {
     /// counter or a variable.
     #[must_use]
     pub fn writer(&self) -> Option<&WriterId> {
-        let (Self::Tally(_, writer) | Self::Variable(_, writer)) = self else { return None };
-        Some(writer)
+        match self {
+            Self::Tally(_, writer) | Self::Variable(_, writer) => Some(writer),
+            _ => None,
+        }
     }
 
     /// Returns `true` for the key of a revocation or a departure.

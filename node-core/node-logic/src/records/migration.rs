@@ -1,4 +1,7 @@
 //! Published state of migrations and snapshots, rebalance plans, and the freeze of placement.
+//!
+//! Each node moves its own agents, and publishes its progress as a `MigrationStatus`. A rebalance
+//! plan and a freeze apply to the whole cluster, so they are shared values.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Keys for the models, and the usage that each node has counted for them.
+//! API keys for language models, and the usage that each node has counted for them.
 
 use std::collections::BTreeMap;
 
@@ -10,8 +10,8 @@ use covey_types::{
 };
 use serde::{Deserialize, Serialize};
 
-/// Key for the models. Its budget is a separate value, so that a change of the budget on an
-/// uninformed member cannot undo a revocation.
+/// API key for the models. Its budget is a separate shared value. Otherwise a member that has not
+/// heard of a revocation could undo it by changing the budget.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ModelKeyRecord {
     pub name: Name,
@@ -37,9 +37,10 @@ pub struct KeyUsage {
     pub month_requests: u64,
 }
 
-/// Usage of all keys that entered the cluster by one node, on the last day with any.
+/// Usage of all keys by the requests that entered the cluster at one node.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KeyUsageRecord {
+    /// Last day on which any key was used.
     pub date: UsageDate,
     pub keys: BTreeMap<ModelKeyId, KeyUsage>,
 }
@@ -80,8 +81,14 @@ impl KeyUsageRecord {
     /// Returns the part of a key's usage that counts on `date`.
     #[must_use]
     pub fn on(&self, date: UsageDate, key: ModelKeyId) -> KeyUsage {
-        let usage = self.keys.get(&key).filter(|_| self.date.month == date.month);
-        let usage = usage.copied().unwrap_or_default();
-        if self.date == date { usage } else { KeyUsage { day_tokens: 0, ..usage } }
+        if self.date.month != date.month {
+            return KeyUsage::default();
+        }
+
+        let mut usage = self.keys.get(&key).copied().unwrap_or_default();
+        if self.date.day != date.day {
+            usage.day_tokens = 0;
+        }
+        usage
     }
 }

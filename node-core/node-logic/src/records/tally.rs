@@ -1,4 +1,7 @@
 //! Entries and value of a PN-counter.
+//!
+//! Each writer sums its increments and its decrements in an entry of its own, so concurrent changes
+//! never conflict. The value of the counter is the sum over all entries.
 
 use serde::{Deserialize, Serialize};
 
@@ -26,14 +29,16 @@ pub struct CounterTotal {
 impl CounterEntry {
     /// Returns the entry after adding `delta`, or `None` on overflow.
     #[must_use]
-    pub fn change(self, delta: i64) -> Option<Self> {
-        let (increment, decrement) =
-            if delta < 0 { (0, delta.unsigned_abs()) } else { (delta.unsigned_abs(), 0) };
-        Some(Self {
-            added: self.added.checked_add(increment)?,
-            taken: self.taken.checked_add(decrement)?,
-            changes: self.changes.checked_add(1)?,
-        })
+    pub fn change(mut self, delta: i64) -> Option<Self> {
+        let amount = delta.unsigned_abs();
+        if delta < 0 {
+            self.taken = self.taken.checked_add(amount)?;
+        } else {
+            self.added = self.added.checked_add(amount)?;
+        }
+
+        self.changes = self.changes.checked_add(1)?;
+        Some(self)
     }
 
     /// Returns the sum of all changes.
@@ -45,9 +50,11 @@ impl CounterEntry {
 
 impl FromIterator<CounterEntry> for CounterTotal {
     fn from_iter<T: IntoIterator<Item = CounterEntry>>(entries: T) -> Self {
-        entries.into_iter().fold(Self::default(), |sum, entry| Self {
-            value: sum.value + entry.value(),
-            changes: sum.changes.saturating_add(entry.changes),
-        })
+        let mut total = Self::default();
+        for entry in entries {
+            total.value += entry.value();
+            total.changes = total.changes.saturating_add(entry.changes);
+        }
+        total
     }
 }

@@ -1,4 +1,8 @@
 //! Versions of a specification, and the update from one to the next.
+//!
+//! During an update, each instance of the new version must pass a trial: its start and its first
+//! seconds. If one trial fails, an earlier version, the fallback, takes effect again. Updates are
+//! identified by their stamp, which is the time and the writer of the shared value.
 
 use std::sync::Arc;
 

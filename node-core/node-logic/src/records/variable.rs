@@ -1,4 +1,7 @@
 //! Entries of CRDT variables, and variables local to one node.
+//!
+//! Each writer of a CRDT variable has an entry of its own. A reader compares the vector clocks of
+//! the entries, and resolves concurrent writes with the variable's merge strategy.
 
 use covey_cluster_logic::coordination::{MergeStrategy, ValueRule, VariableTerms};
 use covey_types::time::Wall;
@@ -73,6 +76,7 @@ impl MergeTerms {
             | MergeStrategy::KeepAll => true,
             MergeStrategy::Consensus => false,
         };
+
         is_mergeable && self.terms.are_valid()
     }
 }

@@ -1,4 +1,7 @@
 //! Write of a shared value, as it is sent and stored.
+//!
+//! Writes are signed in batches: the writer signs the root of a Merkle tree over their hashes. Each
+//! write carries its path to that root, so it can be verified without the rest of the batch.
 
 use std::sync::Arc;
 
@@ -42,16 +45,22 @@ impl SharedWrite {
 /// Returns the hash of a write. The leading 0 tells it from the inner nodes of a Merkle tree.
 pub(crate) fn write_hash(key: &SharedKey, stamp: Stamp, value: &SharedValue) -> [u8; 32] {
     let mut bytes = wire::encode(&(key, stamp, value));
+
     // The 0 replaces the version of the wire format, which a signature has to outlive.
     if let Some(version) = bytes.first_mut() {
         *version = 0;
     }
+
     *blake3::hash(&bytes).as_bytes()
 }
 
-/// Returns the id by which a limit keeps a write.
+/// Returns the id by which a revocation or a departure names a write that stays valid.
 pub(crate) fn write_id(key: &SharedKey, stamp: Stamp, value: &SharedValue) -> WriteId {
+    let hash = write_hash(key, stamp, value);
+
     let mut id = WriteId::default();
-    id.iter_mut().zip(write_hash(key, stamp, value)).for_each(|(to, from)| *to = from);
+    for (id_byte, hash_byte) in id.iter_mut().zip(hash) {
+        *id_byte = hash_byte;
+    }
     id
 }

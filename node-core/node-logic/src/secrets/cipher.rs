@@ -42,17 +42,20 @@ pub(super) fn decrypt(key: [u8; 32], label: &[u8], sealed: &[u8]) -> Option<Vec<
 }
 
 /// Encrypts `key` for `reader`, with an ephemeral key pair from `seed`; `None` if the id of the
-/// reader is no secure public key.
+/// reader is not a secure public key.
 pub(super) fn wrap(
     seed: [u8; 32],
     reader: NodeId,
     label: &[u8],
     key: [u8; 32],
 ) -> Option<SealedKey> {
-    let reader_key =
-        VerifyingKey::from_bytes(&reader.0).ok().filter(|reader_key| !reader_key.is_weak())?;
-    let reader_key = reader_key.to_montgomery().to_bytes();
-    let reader_key = <X25519HkdfSha256 as Kem>::PublicKey::from_bytes(&reader_key).ok()?;
+    let ed25519_key = VerifyingKey::from_bytes(&reader.0).ok()?;
+    if ed25519_key.is_weak() {
+        return None;
+    }
+
+    let x25519_bytes = ed25519_key.to_montgomery().to_bytes();
+    let reader_key = <X25519HkdfSha256 as Kem>::PublicKey::from_bytes(&x25519_bytes).ok()?;
     let (encapsulated, sealed) =
         hpke::single_shot_seal_with_rng::<AesGcm256, HkdfSha256, X25519HkdfSha256>(
             &OpModeS::Base,
@@ -63,15 +66,17 @@ pub(super) fn wrap(
             &mut ChaCha20Rng::from_seed(seed),
         )
         .ok()?;
+
     Some(SealedKey { encapsulated: encapsulated.to_bytes().to_vec(), sealed })
 }
 
 /// Decrypts the result of [`wrap`] with the identity of the reader.
 pub(super) fn unwrap(identity: &SigningKey, label: &[u8], wrapped: &SealedKey) -> Option<[u8; 32]> {
-    let private_key = identity.to_scalar_bytes();
-    let private_key = <X25519HkdfSha256 as Kem>::PrivateKey::from_bytes(&private_key).ok()?;
+    let scalar = identity.to_scalar_bytes();
+    let private_key = <X25519HkdfSha256 as Kem>::PrivateKey::from_bytes(&scalar).ok()?;
     let encapsulated =
         <X25519HkdfSha256 as Kem>::EncappedKey::from_bytes(&wrapped.encapsulated).ok()?;
+
     let key = hpke::single_shot_open::<AesGcm256, HkdfSha256, X25519HkdfSha256>(
         &OpModeR::Base,
         &private_key,
@@ -79,8 +84,9 @@ pub(super) fn unwrap(identity: &SigningKey, label: &[u8], wrapped: &SealedKey) -
         INFO,
         &wrapped.sealed,
         label,
-    );
-    key.ok()?.try_into().ok()
+    )
+    .ok()?;
+    key.try_into().ok()
 }
 
 fn cipher(key: [u8; 32]) -> Aes256Gcm {

@@ -1,4 +1,8 @@
 //! Commands of users: set, share and remove secrets.
+//!
+//! Each command checks the rights of the `actor`, the node whose user gave it, and then writes
+//! shared values. The audience of a secret is the list of members that may read it. A secret is
+//! disputed if a node other than its present owner has restricted the readers under the same name.
 
 use std::sync::Arc;
 
@@ -25,8 +29,8 @@ pub const MAX_SECRETS: usize = 1_000;
 /// Sets or changes a secret. Without `audience`, a new secret gets the default audience, and an
 /// existing one keeps its readers.
 ///
-/// The user of `actor` owns a new secret, one whose owner is no operator any more, and a disputed
-/// one. Without `audience`, a disputed secret gets only the readers that all its lists permit.
+/// `actor` becomes the owner if the secret is new or disputed, or if its owner is no longer an
+/// operator. Without `audience`, a disputed secret gets only the readers that all its lists permit.
 ///
 /// # Errors
 ///
@@ -42,43 +46,52 @@ pub fn set(
 ) -> Result<(), CommandError> {
     let rights = view.secret_rights();
     let common_readers = readers_if_disputed(actor, &name, view);
-    let is_same_kind =
-        |other: &SecretName| ProjectDocument::is_part(other) == ProjectDocument::is_part(&name);
-    let owner = if rights.secret(&name).is_some() {
+    let exists = rights.secret(&name).is_some();
+
+    let owner = if exists {
         let owner = checked_owner(actor, &name, view)?;
-        let stays = view.roster.role(owner) >= Some(Role::Operator) && common_readers.is_none();
-        if stays { owner } else { actor }
-    } else if secrets(view.gossip).filter(|(other, _)| is_same_kind(other)).count() < MAX_SECRETS {
-        actor
+        let is_operator = view.roster.role(owner) >= Some(Role::Operator);
+        let is_disputed = common_readers.is_some();
+        if is_operator && !is_disputed { owner } else { actor }
     } else {
-        return Err(CommandError::TooManySecrets { max: MAX_SECRETS });
+        check_room_for(&name, view)?;
+        actor
     };
+
     let stored = rights.audience(&name);
     let audience = match (audience.or(common_readers), stored) {
         (Some(audience), _) => checked_audience(audience, view)?,
         (None, Some((_, audience))) => audience.clone(),
         // The owner's choice has not arrived, and may be narrower than the default.
-        (None, None) if rights.secret(&name).is_some() => Audience::Only([actor].into()),
+        (None, None) if exists => Audience::Only([actor].into()),
         (None, None) => Audience::default(),
     };
+
     // Writing an unchanged audience could undo a concurrent change of it.
     if stored != Some((owner, &audience)) {
         write_audience(&name, owner, audience.clone(), out);
     }
+
     // The choice of an admin ends a dispute.
     if view.roster.role(actor) == Some(Role::Admin) {
-        for (other, _) in reader_lists(&name, view.gossip).filter(|(other, _)| *other != owner) {
-            out.write_shared(SharedKey::SecretReaders(name.clone(), other), SharedValue::Deleted);
+        for (author, _) in reader_lists(&name, view.gossip) {
+            if author != owner {
+                let key = SharedKey::SecretReaders(name.clone(), author);
+                out.write_shared(key, SharedValue::Deleted);
+            }
         }
     }
+
     // A member that is chosen for the new value alone must not learn the previous one.
     if readers(owner, &audience, view).any(|reader| rights.denies_reading(&name, reader)) {
         values.previous = None;
     }
-    let readers = readers(owner, &audience, view);
-    for (key, value) in seal(owner, view.now.wall, &name, &values, readers, out) {
+
+    let new_readers = readers(owner, &audience, view);
+    for (key, value) in seal(owner, view.now.wall, &name, &values, new_readers, out) {
         out.write_shared(key, value);
     }
+
     if !ProjectDocument::is_part(&name) {
         out.event_by(actor, EventKind::SecretSet { name });
     }
@@ -100,7 +113,9 @@ pub fn share(
     out: &mut Outbox,
 ) -> Result<(), CommandError> {
     let owner = checked_owner(actor, &name, view)?;
-    write_audience(&name, owner, checked_audience(audience, view)?, out);
+    let audience = checked_audience(audience, view)?;
+    write_audience(&name, owner, audience, out);
+
     if !ProjectDocument::is_part(&name) {
         out.event_by(actor, EventKind::SecretShared { name });
     }
@@ -120,33 +135,52 @@ pub fn remove(
     out: &mut Outbox,
 ) -> Result<(), CommandError> {
     let owner = checked_owner(actor, &name, view)?;
-    let keys = wrapped_keys(&name, view.gossip);
-    let keys = keys.map(|(node, _)| SharedKey::WrappedKey(name.clone(), node));
-    let secret = [SharedKey::Secret(name.clone()), SharedKey::SecretReaders(name.clone(), owner)];
-    for key in keys.chain(secret) {
-        out.write_shared(key, SharedValue::Deleted);
+
+    for (reader, _) in wrapped_keys(&name, view.gossip) {
+        out.write_shared(SharedKey::WrappedKey(name.clone(), reader), SharedValue::Deleted);
     }
+    out.write_shared(SharedKey::Secret(name.clone()), SharedValue::Deleted);
+    out.write_shared(SharedKey::SecretReaders(name.clone(), owner), SharedValue::Deleted);
+
     if !ProjectDocument::is_part(&name) {
         out.event_by(actor, EventKind::SecretRemoved { name });
     }
     Ok(())
 }
 
-/// Returns the members that all lists of readers include, if a secret is disputed: another node than
-/// its owner has restricted the readers under this name. `None` for the owner itself.
+/// Checks that a new secret `name` stays within [`MAX_SECRETS`].
+fn check_room_for(name: &SecretName, view: LocalView<'_>) -> Result<(), CommandError> {
+    let is_part = ProjectDocument::is_part(name);
+    let same_kind =
+        secrets(view.gossip).filter(|(other, _)| ProjectDocument::is_part(other) == is_part);
+    if same_kind.count() >= MAX_SECRETS {
+        return Err(CommandError::TooManySecrets { max: MAX_SECRETS });
+    }
+
+    Ok(())
+}
+
+/// Returns the members that every list of readers includes, if the secret is disputed. Returns
+/// `None` if it is not, or if `actor` is the owner.
 ///
-/// Any operator can delete a secret, or replace it by its own, but not the list of the former owner.
+/// Any operator can delete a secret or replace it, but cannot remove the former owner's list.
 fn readers_if_disputed(actor: NodeId, name: &SecretName, view: LocalView<'_>) -> Option<Audience> {
     let owner = view.secret_rights().secret(name).map(|secret| secret.owner);
-    let lists = || reader_lists(name, view.gossip);
-    let is_disputed = owner != Some(actor)
-        && lists().any(|(author, list)| Some(author) != owner && *list != Audience::Operators);
-    is_disputed.then(|| {
-        let common_readers = view.roster.iter().filter(|(node, role)| {
-            lists().all(|(author, list)| list.includes(author, *node, Some(*role)))
-        });
-        Audience::Only(common_readers.map(|(node, _)| node).collect())
-    })
+    if owner == Some(actor) {
+        return None;
+    }
+
+    let is_disputed = reader_lists(name, view.gossip)
+        .any(|(author, list)| Some(author) != owner && *list != Audience::Operators);
+    if !is_disputed {
+        return None;
+    }
+
+    let common_readers = view.roster.iter().filter(|(node, role)| {
+        reader_lists(name, view.gossip)
+            .all(|(author, list)| list.includes(author, *node, Some(*role)))
+    });
+    Some(Audience::Only(common_readers.map(|(node, _)| node).collect()))
 }
 
 /// Returns the owner of a secret that `actor` may change.
@@ -155,25 +189,28 @@ fn checked_owner(
     name: &SecretName,
     view: LocalView<'_>,
 ) -> Result<NodeId, CommandError> {
-    let secret = view.secret_rights().secret(name);
-    let owner = secret.ok_or_else(|| CommandError::NoSecret { name: name.clone() })?.owner;
-    if actor == owner || view.roster.role(actor) == Some(Role::Admin) {
-        Ok(owner)
-    } else {
-        Err(CommandError::Forbidden { required_role: Role::Admin })
+    let Some(secret) = view.secret_rights().secret(name) else {
+        return Err(CommandError::NoSecret { name: name.clone() });
+    };
+    if actor != secret.owner && view.roster.role(actor) != Some(Role::Admin) {
+        return Err(CommandError::Forbidden { required_role: Role::Admin });
     }
+
+    Ok(secret.owner)
 }
 
 /// Returns `audience` if each of its nodes can be a reader.
 fn checked_audience(audience: Audience, view: LocalView<'_>) -> Result<Audience, CommandError> {
     if let Audience::Only(nodes) = &audience {
         for &node in nodes {
-            if view.roster.role(node).ok_or(CommandError::NoNode { node })? == Role::Observer {
+            let role = view.roster.role(node).ok_or(CommandError::NoNode { node })?;
+            if role == Role::Observer {
                 let value = "an observer, which reads no secrets".to_owned();
                 return Err(CommandError::Invalid { field: "audience", value });
             }
         }
     }
+
     Ok(audience)
 }
 
@@ -199,9 +236,16 @@ pub fn seal(
     let label = cipher::label(name, owner, version);
     let sealed = cipher::encrypt(key, &label, &values.encode());
     let secret = Arc::new(SealedSecret { owner, at, version, sealed });
-    let entry = (SharedKey::Secret(name.clone()), SharedValue::Secret(Arc::clone(&secret)));
-    let reader_keys = readers.filter_map(|reader| wrap(name, &secret, key, reader, out));
-    std::iter::once(entry).chain(reader_keys).collect()
+
+    let mut writes =
+        vec![(SharedKey::Secret(name.clone()), SharedValue::Secret(Arc::clone(&secret)))];
+    for reader in readers {
+        if let Some(write) = wrap(name, &secret, key, reader, out) {
+            writes.push(write);
+        }
+    }
+
+    writes
 }
 
 /// Encrypts the key of a value for `reader`; `None` if the id of the reader is not a secure public

@@ -18,7 +18,7 @@ impl Envelope {
     /// Encrypts `text` for `reader`, who needs the same `context` to open it. `entropy` must be
     /// fresh randomness.
     ///
-    /// Returns `None` if the id of the reader is no secure public key.
+    /// Returns `None` if the id of the reader is not a secure public key.
     #[must_use]
     pub fn seal(
         entropy: [[u8; 32]; 2],
@@ -32,9 +32,11 @@ impl Envelope {
         Some(Self { key: cipher::wrap(seed, reader, &label, key)?, ciphertext })
     }
 
+    /// Decrypts the bytes; `None` if they were sealed for another reader or another `context`.
     pub(crate) fn open(&self, identity: &SigningKey, context: &[u8]) -> Option<Vec<u8>> {
         let label = label(context);
-        cipher::decrypt(cipher::unwrap(identity, &label, &self.key)?, &label, &self.ciphertext)
+        let key = cipher::unwrap(identity, &label, &self.key)?;
+        cipher::decrypt(key, &label, &self.ciphertext)
     }
 }
 

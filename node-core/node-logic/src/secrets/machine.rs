@@ -1,4 +1,8 @@
 //! Distribution of keys to members that become readers.
+//!
+//! Each reader of a secret needs a wrapped key: the secret's key, encrypted for that reader. The
+//! readers change with the members, their roles and the owner's choice. After such a change, one
+//! node that has the key wraps it for the new readers, and withdraws it from the former ones.
 
 use std::{collections::BTreeMap, sync::Arc};
 
@@ -42,17 +46,19 @@ impl Secrets {
         );
     }
 
-    /// Wraps the keys that readers lack, and withdraws those of former readers, for each secret
+    /// Wraps the keys that readers lack, and withdraws the keys of former readers, for each secret
     /// that this node is responsible for. `identity` is the signing key of this node.
     pub fn distribute(&mut self, identity: &SigningKey, view: LocalView<'_>, out: &mut Outbox) {
         if !std::mem::take(&mut self.is_outdated) {
             return;
         }
+
         for (name, secret) in secrets(view.gossip) {
             self.distribute_key(name, secret, identity, view, out);
         }
     }
 
+    /// Brings the wrapped keys of one secret up to date, if this node is its distributor.
     fn distribute_key(
         &self,
         name: &SecretName,
@@ -63,31 +69,34 @@ impl Secrets {
     ) {
         let Some((owner, audience)) = view.secret_rights().audience(name) else { return };
         let version = secret.version;
-        let keys = wrapped_keys(name, view.gossip).filter(|(_, key)| key.version == version);
-        let keys: BTreeMap<NodeId, &WrappedKey> = keys.collect();
+        let keys: BTreeMap<NodeId, &WrappedKey> =
+            wrapped_keys(name, view.gossip).filter(|(_, key)| key.version == version).collect();
         let has_key = |node: &NodeId| keys.get(node).is_some_and(|key| key.sealed.is_some());
         let is_reader = |node: &NodeId| audience.includes(owner, *node, view.roster.role(*node));
-        let can_distribute = |node: &NodeId| {
+
+        // One node distributes: the owner if it can, or else the reader with the lowest id.
+        let mut candidates = std::iter::once(owner).chain(keys.keys().copied());
+        let distributor = candidates.find(|node| {
             let may_write = view.roster.role(*node) >= Some(Role::Operator);
             has_key(node) && is_reader(node) && may_write && view.membership.is_present(*node)
-        };
-        // One node distributes: the owner if it can, or else the reader with the lowest id.
-        let distributing_owner = Some(owner).filter(can_distribute);
-        if distributing_owner.or_else(|| keys.keys().copied().find(can_distribute)) != Some(self.me)
-        {
+        });
+        if distributor != Some(self.me) {
             return;
         }
+
         // The entry of a former reader remains, as the mark that it could read this value.
         for node in keys.keys().filter(|node| has_key(node) && !is_reader(node)) {
             let key = SharedKey::WrappedKey(name.clone(), *node);
             let empty_key = SharedValue::WrappedKey(Arc::new(WrappedKey { version, sealed: None }));
             out.write_shared(key, empty_key);
         }
+
         let new_readers: Vec<NodeId> =
             readers(owner, audience, view).filter(|node| !has_key(node)).collect();
         if new_readers.is_empty() {
             return;
         }
+
         let Some(content_key) = content_key(name, secret, identity, view.gossip) else { return };
         for reader in new_readers {
             if let Some((key, value)) = wrap(name, secret, content_key, reader, out) {
@@ -103,7 +112,8 @@ pub(super) fn readers(
     audience: &Audience,
     view: LocalView<'_>,
 ) -> impl Iterator<Item = NodeId> {
-    let members = view.roster.iter();
-    members
-        .filter_map(move |(node, role)| audience.includes(owner, node, Some(role)).then_some(node))
+    view.roster
+        .iter()
+        .filter(move |(node, role)| audience.includes(owner, *node, Some(*role)))
+        .map(|(node, _)| node)
 }

@@ -1,7 +1,14 @@
 //! Reads of secrets and of their keys.
+//!
+//! Every member stores all secrets in encrypted form, so any member can list them. Opening a secret
+//! takes two steps: the node decrypts its wrapped key with its identity, and the value with that
+//! key.
+
+use std::sync::Arc;
 
 use covey_types::{
     Name,
+    agent::AgentSpec,
     audience::Audience,
     ids::NodeId,
     secret::{SecretName, SecretValue},
@@ -30,7 +37,7 @@ pub struct SecretView {
     pub audience: Audience,
     /// Members of the audience that have the key.
     pub readers: Vec<NodeId>,
-    /// Names of former readers that could read the value, which should be changed therefore.
+    /// Names of former readers that may know the value. If there are any, it should be changed.
     pub exposed_to: Vec<String>,
     /// Agents whose specifications use the secret.
     pub agents: Vec<Name>,
@@ -44,46 +51,74 @@ pub struct MissingSecret(pub SecretName);
 /// Returns all secrets, ordered by name.
 #[must_use]
 pub fn views(local: LocalView<'_>) -> Vec<SecretView> {
-    let gossip = local.gossip;
+    let specs_with_secrets: Vec<_> =
+        specs(local.gossip).filter(|spec| !spec.secrets.is_empty()).collect();
+    secrets(local.gossip)
+        .map(|(name, secret)| secret_view(name, secret, &specs_with_secrets, local))
+        .collect()
+}
+
+/// Describes one secret. `specs` are searched for the agents that use it.
+fn secret_view(
+    name: &SecretName,
+    secret: &SealedSecret,
+    specs: &[&Arc<AgentSpec>],
+    local: LocalView<'_>,
+) -> SecretView {
     let rights = local.secret_rights();
-    let specs: Vec<_> = specs(gossip).filter(|spec| !spec.secrets.is_empty()).collect();
-    let view = |(name, secret): (&SecretName, &SealedSecret)| {
-        let keys = wrapped_keys(name, gossip).filter(|(_, key)| key.version == secret.version);
-        let (former_readers, members): (Vec<_>, Vec<_>) =
-            keys.partition(|(node, _)| rights.denies_reading(name, *node));
-        let readers = members.into_iter().filter(|(_, key)| key.sealed.is_some());
-        SecretView {
-            name: name.clone(),
-            owner: secret.owner,
-            at: secret.at,
-            audience: rights.audience(name).map_or_else(
-                || Audience::Only([secret.owner].into()),
-                |(_, audience)| audience.clone(),
-            ),
-            readers: readers.map(|(node, _)| node).collect(),
-            exposed_to: former_readers
-                .into_iter()
-                .map(|(node, _)| node_name(node, gossip))
-                .collect(),
-            agents: specs
-                .iter()
-                .filter(|spec| spec.secrets.contains(name))
-                .map(|spec| spec.name.clone())
-                .collect(),
+
+    let mut readers = Vec::new();
+    let mut exposed_to = Vec::new();
+    for (node, key) in wrapped_keys(name, local.gossip) {
+        if key.version != secret.version {
+            continue;
         }
+
+        // Even a withdrawn key shows that the node was once able to read this value.
+        if rights.denies_reading(name, node) {
+            exposed_to.push(node_name(node, local.gossip));
+        } else if key.sealed.is_some() {
+            readers.push(node);
+        }
+    }
+
+    let audience = match rights.audience(name) {
+        Some((_, audience)) => audience.clone(),
+        // The owner's choice has not arrived yet.
+        None => Audience::Only([secret.owner].into()),
     };
-    secrets(gossip).map(view).collect()
+    let agents = specs
+        .iter()
+        .filter(|spec| spec.secrets.contains(name))
+        .map(|spec| spec.name.clone())
+        .collect();
+
+    SecretView {
+        name: name.clone(),
+        owner: secret.owner,
+        at: secret.at,
+        audience,
+        readers,
+        exposed_to,
+        agents,
+    }
 }
 
 /// Returns the secrets whose present values a former reader could read.
 #[must_use]
 pub fn exposed(view: LocalView<'_>) -> Vec<SecretName> {
     let rights = view.secret_rights();
-    let is_exposed = |(name, secret): &(&SecretName, &SealedSecret)| {
-        wrapped_keys(name, view.gossip)
-            .any(|(node, key)| key.version == secret.version && rights.denies_reading(name, node))
-    };
-    secrets(view.gossip).filter(is_exposed).map(|(name, _)| name.clone()).collect()
+
+    let mut names = Vec::new();
+    for (name, secret) in secrets(view.gossip) {
+        let is_exposed = wrapped_keys(name, view.gossip)
+            .any(|(node, key)| key.version == secret.version && rights.denies_reading(name, node));
+        if is_exposed {
+            names.push(name.clone());
+        }
+    }
+
+    names
 }
 
 /// Returns the value of a secret; `None` if the holder of `identity` cannot read it.
@@ -115,6 +150,7 @@ pub(super) fn content_key(
     let reader = NodeId(identity.verifying_key().to_bytes());
     let value = gossip.shared().get(&SharedKey::WrappedKey(name.clone(), reader))?;
     let SharedValue::WrappedKey(wrapped) = value else { return None };
+
     let label = cipher::label(name, secret.owner, secret.version);
     cipher::unwrap(identity, &label, wrapped.sealed.as_ref()?)
 }
@@ -127,17 +163,20 @@ pub(super) fn secrets(gossip: &GossipState) -> impl Iterator<Item = (&SecretName
 }
 
 fn find<'a>(name: &SecretName, gossip: &'a GossipState) -> Option<&'a SealedSecret> {
-    let value = gossip.shared().get(&SharedKey::Secret(name.clone()))?;
-    if let SharedValue::Secret(secret) = value { Some(secret) } else { None }
+    match gossip.shared().get(&SharedKey::Secret(name.clone()))? {
+        SharedValue::Secret(secret) => Some(secret),
+        _ => None,
+    }
 }
 
-/// Returns the wrapped keys of a secret, also those of earlier values.
+/// Returns the wrapped keys of a secret, including the keys of earlier values.
 pub(super) fn wrapped_keys<'a>(
     name: &SecretName,
     gossip: &'a GossipState,
 ) -> impl Iterator<Item = (NodeId, &'a WrappedKey)> + use<'a> {
-    let [first, last] =
-        [0, u8::MAX].map(|byte| SharedKey::WrappedKey(name.clone(), NodeId([byte; 32])));
+    let first = SharedKey::WrappedKey(name.clone(), NodeId([0; 32]));
+    let last = SharedKey::WrappedKey(name.clone(), NodeId([u8::MAX; 32]));
+
     gossip.shared().range(first..=last).filter_map(|(key, value)| match (key, value) {
         (SharedKey::WrappedKey(_, node), SharedValue::WrappedKey(wrapped)) => {
             Some((*node, &**wrapped))
@@ -151,8 +190,9 @@ pub(super) fn reader_lists<'a>(
     name: &SecretName,
     gossip: &'a GossipState,
 ) -> impl Iterator<Item = (NodeId, &'a Audience)> + use<'a> {
-    let [first, last] =
-        [0, u8::MAX].map(|byte| SharedKey::SecretReaders(name.clone(), NodeId([byte; 32])));
+    let first = SharedKey::SecretReaders(name.clone(), NodeId([0; 32]));
+    let last = SharedKey::SecretReaders(name.clone(), NodeId([u8::MAX; 32]));
+
     gossip.shared().range(first..=last).filter_map(|(key, value)| match (key, value) {
         (SharedKey::SecretReaders(_, owner), SharedValue::SecretReaders(audience)) => {
             Some((*owner, &**audience))
@@ -164,6 +204,6 @@ pub(super) fn reader_lists<'a>(
 fn node_name(node: NodeId, gossip: &GossipState) -> String {
     match gossip.shared().get(&SharedKey::NodeName(node)) {
         Some(SharedValue::NodeName(name)) => name.clone(),
-        Some(_) | None => node.short(),
+        _ => node.short(),
     }
 }

@@ -5,7 +5,8 @@ use covey_types::secret::SecretValue;
 /// Separator of the two values; no value contains it.
 const SEPARATOR: u8 = 0;
 
-/// Value of a secret, with the way back. A database may still expect the previous password.
+/// Value of a secret, and its predecessor. The predecessor allows undoing a change, for example if
+/// a database still expects the previous password.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SecretValues {
     /// Value that programs get.
@@ -19,24 +20,37 @@ impl SecretValues {
     /// both together exceed [`SecretValue::MAX_LEN`], because a secret must fit into one push.
     #[must_use]
     pub fn after(old: Option<Self>, present: SecretValue) -> Self {
+        let previous = match old {
+            // Setting the same value again is no change, so the older value is kept.
+            Some(old) if old.present == present => old.previous,
+            Some(old) => Some(old.present),
+            None => None,
+        };
+
         let room = SecretValue::MAX_LEN - present.reveal().len();
-        let previous = old
-            .and_then(|old| if old.present == present { old.previous } else { Some(old.present) });
         Self { present, previous: previous.filter(|value| value.reveal().len() <= room) }
     }
 
     pub(super) fn encode(&self) -> Vec<u8> {
-        let values = std::iter::once(&self.present).chain(&self.previous);
-        values.map(|value| value.reveal().as_bytes()).collect::<Vec<_>>().join(&SEPARATOR)
+        let present = self.present.reveal().as_bytes();
+        match &self.previous {
+            Some(previous) => [present, previous.reveal().as_bytes()].join(&SEPARATOR),
+            None => present.to_vec(),
+        }
     }
 
     pub(super) fn decode(mut bytes: Vec<u8>) -> Option<Self> {
-        let value = |bytes| SecretValue::new(String::from_utf8(bytes).ok()?).ok();
         let mut previous = None;
         if let Some(end) = bytes.iter().position(|byte| *byte == SEPARATOR) {
-            previous = value(bytes.split_off(end + 1));
+            previous = decode_value(bytes.split_off(end + 1));
             bytes.truncate(end);
         }
-        Some(Self { present: value(bytes)?, previous })
+
+        Some(Self { present: decode_value(bytes)?, previous })
     }
+}
+
+fn decode_value(bytes: Vec<u8>) -> Option<SecretValue> {
+    let text = String::from_utf8(bytes).ok()?;
+    SecretValue::new(text).ok()
 }

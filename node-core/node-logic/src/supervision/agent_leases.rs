@@ -31,8 +31,16 @@ struct AgentLease {
     claim: Epoch,
     /// Time that the agent needs to end.
     end_timeout: Duration,
-    /// Fencing token and expiry, if granted.
-    granted: Option<(u64, Instant)>,
+    /// `None` until the Raft group has granted the claim.
+    granted: Option<Grant>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Grant {
+    /// Fencing token of the lease.
+    token: u64,
+    /// Expiry of the lease, by the clock of this node.
+    until: Instant,
 }
 
 impl AgentLeases {
@@ -52,8 +60,12 @@ impl AgentLeases {
     #[must_use]
     pub fn token(&self, name: &Name, now: Instant) -> Option<u64> {
         let lease = self.claims.get(name)?;
-        let (token, until) = lease.granted?;
-        (now + lease.end_timeout < until).then_some(token)
+        let grant = lease.granted?;
+        if now + lease.end_timeout >= grant.until {
+            return None;
+        }
+
+        Some(grant.token)
     }
 
     /// Returns `true` if this node has a claim on an agent that the Raft group has not ended.
@@ -100,12 +112,14 @@ impl AgentLeases {
         claim: Epoch,
         lease_update: LeaseUpdate,
     ) -> bool {
-        let Some(lease) = self.claims.get_mut(name).filter(|lease| lease.claim == claim) else {
+        let Some(lease) = self.claims.get_mut(name) else { return false };
+        if lease.claim != claim {
             return false;
-        };
+        }
+
         match lease_update {
             LeaseUpdate::Granted { token, until } => {
-                lease.granted = Some((token, until));
+                lease.granted = Some(Grant { token, until });
                 self.refused.remove(name);
             }
             LeaseUpdate::Lost { holder } => {
@@ -113,6 +127,7 @@ impl AgentLeases {
                 self.refused.insert(name.clone(), holder);
             }
         }
+
         true
     }
 
@@ -124,21 +139,31 @@ impl AgentLeases {
 
     /// Marks all grants as expired, because the clock was paused for an unknown time.
     pub(super) fn invalidate(&mut self) {
-        for (_, until) in self.claims.values_mut().filter_map(|lease| lease.granted.as_mut()) {
-            *until = Instant::default();
+        for lease in self.claims.values_mut() {
+            if let Some(grant) = &mut lease.granted {
+                grant.until = Instant::default();
+            }
         }
     }
 
     /// Returns the agents that have to end by now.
     pub(super) fn expired(&self, now: Instant) -> impl Iterator<Item = &Name> {
-        let granted_leases = self.claims.iter().filter(|(_, lease)| lease.granted.is_some());
-        granted_leases.map(|(name, _)| name).filter(move |name| self.token(name, now).is_none())
+        self.claims
+            .keys()
+            .filter(move |name| self.was_granted(name) && self.token(name, now).is_none())
     }
 
     /// Returns the next time at which an agent has to end.
     pub(super) fn next_expiry(&self, now: Instant) -> Option<Instant> {
-        let stop_time = |lease: &AgentLease| Some(lease.granted?.1.ago(lease.end_timeout));
-        self.claims.values().filter_map(stop_time).filter(|at| *at > now).min()
+        self.claims.values().filter_map(AgentLease::stop_time).filter(|at| *at > now).min()
+    }
+}
+
+impl AgentLease {
+    /// Returns the time at which the agent must begin to stop, so that it ends within the lease.
+    fn stop_time(&self) -> Option<Instant> {
+        let grant = self.granted?;
+        Some(grant.until.ago(self.end_timeout))
     }
 }
 

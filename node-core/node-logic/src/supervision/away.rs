@@ -1,4 +1,8 @@
 //! Agents of a portable computer that is away from home (S11).
+//!
+//! A laptop in a foreign network loses contact with the members at home, although they still run.
+//! It must not take over their agents. Conversely, an agent with data that is pinned to the laptop
+//! travels with it, and the members at home wait for its return.
 
 use covey_types::ids::NodeId;
 
@@ -6,7 +10,7 @@ use crate::{
     records::{NodeRecord, NodeRecordKey, SharedKey},
     supervision::{
         DecisionInputs, DesiredState, Lineage,
-        placement::{self, MemberReachability, PlacementCandidate},
+        placement::{self, MemberReachability},
         summary_of,
     },
 };
@@ -19,22 +23,27 @@ impl DecisionInputs<'_> {
         desired: &DesiredState<'_>,
         lineage: &Lineage<'_>,
     ) -> Option<NodeId> {
-        let node = lineage
-            .holder()
-            .map(|holder| holder.node)
-            .filter(|holder_node| Some(*holder_node) == desired.intent.pin)?;
-        let status = self.view.gossip.record_of(node, &NodeRecordKey::Migration);
-        let will_return = matches!(status, Some(NodeRecord::Migration(moves)) if moves.leaving && !moves.departing);
-        (will_return && self.view.membership.is_present(node) && desired.travels(self.view))
-            .then_some(node)
+        let node = lineage.holder()?.node;
+        if desired.intent.pin != Some(node) {
+            return None;
+        }
+
+        let will_return = match self.view.gossip.record_of(node, &NodeRecordKey::Migration) {
+            Some(NodeRecord::Migration(status)) => status.leaving && !status.departing,
+            _ => false,
+        };
+        if will_return && self.view.membership.is_present(node) && desired.travels(self.view) {
+            Some(node)
+        } else {
+            None
+        }
     }
 
     /// Returns `true` if this computer is away from home, and must not run the agent while it is
     /// away.
     pub(super) fn is_barred_away(&self, desired: &DesiredState<'_>) -> bool {
-        summary_of(self.view.gossip, self.me).is_some_and(|summary| {
-            placement::is_barred_away(desired.spec, &desired.intent, self.me, summary)
-        })
+        let Some(summary) = summary_of(self.view.gossip, self.me) else { return false };
+        placement::is_barred_away(desired.spec, &desired.intent, self.me, summary)
     }
 
     /// Returns `true` if this computer is away and reaches no member at home, where the agent most
@@ -44,28 +53,29 @@ impl DecisionInputs<'_> {
     /// node, or requested it on this node since the computer went away.
     pub(super) fn is_left_at_home(&self, desired: &DesiredState<'_>) -> bool {
         let gossip = self.view.gossip;
-        let Some(away_since) =
-            summary_of(gossip, self.me).and_then(|own_summary| own_summary.away_since)
-        else {
-            return false;
-        };
-        let is_at_home = |candidate: &PlacementCandidate<'_>| {
-            candidate.present()
-                && candidate.summary.is_some_and(|summary| summary.away_since.is_none())
-        };
-        let is_missing = |candidate: &PlacementCandidate<'_>| {
-            !matches!(
-                candidate.reachability,
-                MemberReachability::Present | MemberReachability::Resuming
-            )
-        };
+        let Some(own_summary) = summary_of(gossip, self.me) else { return false };
+        let Some(away_since) = own_summary.away_since else { return false };
+
+        // A replica is requested either by its own name or by the name of the replicated agent.
         let is_requested = [&desired.name, &desired.spec.name].into_iter().any(|name| {
             let stamp = gossip.shared().stamp(&SharedKey::Intent(name.clone()));
             stamp.is_some_and(|stamp| stamp.node == self.me && stamp > away_since)
         });
         let is_wanted_here = is_requested || desired.intent.pin == Some(self.me);
-        (self.is_barred_away(desired) || !is_wanted_here)
-            && self.candidates.iter().any(is_missing)
-            && !self.candidates.iter().any(is_at_home)
+        if is_wanted_here && !self.is_barred_away(desired) {
+            return false;
+        }
+
+        let reaches_everyone = self.candidates.iter().all(|candidate| {
+            matches!(
+                candidate.reachability,
+                MemberReachability::Present | MemberReachability::Resuming
+            )
+        });
+        let reaches_home = self.candidates.iter().any(|candidate| {
+            candidate.present()
+                && candidate.summary.is_some_and(|summary| summary.away_since.is_none())
+        });
+        !reaches_everyone && !reaches_home
     }
 }

@@ -1,4 +1,9 @@
-//! Commands of users to supervision: a command changes only the desired state.
+//! Commands of users: start, stop, restart, move and remove agents.
+//!
+//! A command only validates the request and writes the desired state; each node then adjusts its
+//! own instances. The desired state is a specification and an intent. The intent says whether the
+//! agent runs and on which node (its pin), and raising its generation restarts the agent. `actor`
+//! is always the node whose user gave the command.
 
 mod image_volumes;
 mod local_files;
@@ -6,7 +11,6 @@ mod replacement;
 
 use std::sync::Arc;
 
-use covey_cluster_logic::cluster_state::Voters;
 use covey_types::{
     agent::{
         AgentPhase, AgentSpec, DataSetId, Intent, PartitionClass, PlacementStrategy, RuntimeKind,
@@ -71,64 +75,72 @@ impl Supervision {
     pub fn start_agent(
         &self,
         actor: NodeId,
-        AgentOrder { mut spec, pin, replace, run, first_data, restores_data }: AgentOrder,
+        order: AgentOrder,
         view: LocalView<'_>,
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
+        let AgentOrder { mut spec, mut pin, replace, run, first_data, restores_data } = order;
         spec.check()?;
         self.check_quorum(&spec)?;
-        // The server of an endpoint runs on the node of the user who shares it.
-        let pin = pin.or((spec.runtime.kind() == RuntimeKind::Endpoint).then_some(actor));
+
         let gossip = view.gossip;
         let name = spec.name.clone();
-        let previous = stored_agent(gossip, &name)
-            .is_some()
-            .then(|| resolve_target(&name, gossip))
-            .transpose()?;
+        let previous = match stored_agent(gossip, &name) {
+            Some(_) => Some(resolve_target(&name, gossip)?),
+            None => None,
+        };
         if previous.is_some() && !replace {
             return Err(CommandError::AgentExists { name });
         }
-        let copies = spec.instances().filter(|copy| spec.replica_count() > 1 && *copy != name);
-        let new_names = copies.chain(previous.is_none().then(|| name.clone()));
-        let is_taken = |copy: &Name| {
-            stored_agent(gossip, copy).is_some()
-                || desired_state(gossip, copy).is_some_and(|desired| desired.spec.name != name)
-        };
-        if let Some(name) = new_names.into_iter().find(is_taken) {
-            return Err(CommandError::AgentExists { name });
+        check_names_are_free(&spec, previous.is_none(), gossip)?;
+
+        // The server of an endpoint runs on the node of the user who shares it.
+        if pin.is_none() && spec.runtime.kind() == RuntimeKind::Endpoint {
+            pin = Some(actor);
         }
+
+        // Fill in what the order leaves open: the data folder, the node and the port numbers.
         if let Some(previous) = &previous {
             spec.inherit_data_folder(&previous.spec);
             local_files::inherit_new_home(&mut spec, &previous.spec, view);
         }
         let pin = self.pin_to_files(actor, &spec, pin, previous.as_ref(), view)?;
         choose_numbers(&mut spec, previous.as_ref().map(|previous| &*previous.spec), gossip)?;
+
         if let Some(path) = cycle(&spec, &self.relations, gossip) {
             return Err(SpecError::Cycle { path }.into());
         }
-        let generation = previous.as_ref().map_or(0, |previous| previous.intent.generation + 1);
-        let mut data_set = previous
-            .as_ref()
-            .map(|previous| previous.intent.data_set)
-            .or(first_data)
-            .unwrap_or_default();
-        // Drawn before the agent has a folder, so that a command from a node that has missed the
-        // first folder writes the same data set.
+
+        let mut intent = Intent {
+            run,
+            generation: 0,
+            moves: 0,
+            pin,
+            owner: actor,
+            data_set: first_data.unwrap_or_default(),
+            has_first_data: first_data.is_some(),
+        };
+        if let Some(previous) = &previous {
+            intent.generation = previous.intent.generation + 1;
+            intent.data_set = previous.intent.data_set;
+            intent.has_first_data |= previous.intent.has_first_data;
+        }
+
+        // The id of the data set is drawn even before the agent has a folder, so that a command
+        // from a node that has missed the first folder writes the same id.
         let may_have_data =
             matches!(spec.runtime.kind(), RuntimeKind::Program | RuntimeKind::Project);
-        if may_have_data && data_set == DataSetId::default() {
-            data_set = DataSetId(1 + out.random_below(u64::MAX));
+        if may_have_data && intent.data_set == DataSetId::default() {
+            intent.data_set = DataSetId(1 + out.random_below(u64::MAX));
         }
-        let has_first_data = first_data.is_some()
-            || previous.as_ref().is_some_and(|previous| previous.intent.has_first_data);
-        let intent =
-            Intent { run, generation, moves: 0, pin, owner: actor, data_set, has_first_data };
+
         if let Some(previous) = previous {
             spec.runtime.inherit_images(&previous.spec.runtime);
             replacement::check_continuity(&spec, &previous, restores_data, view)?;
             replacement::skip_abandoned_images(&mut spec, gossip);
             return self.replace_agent(spec, intent, &previous, view, out);
         }
+
         self.check_pin(&spec, &name, &intent, view)?;
         if run {
             out.event_by(actor, EventKind::AgentStartRequested { name: name.clone() });
@@ -140,9 +152,12 @@ impl Supervision {
 
     /// Checks that the Raft group can grant the agent, if the agent is exclusive.
     fn check_quorum(&self, spec: &AgentSpec) -> Result<(), CommandError> {
-        let voters @ Voters { have, need } = self.voters();
-        let lacks_quorum = spec.class == PartitionClass::Exclusive && !voters.has_quorum();
-        if lacks_quorum { Err(CommandError::NoQuorum { have, need: need.max(1) }) } else { Ok(()) }
+        let voters = self.voters();
+        if spec.class == PartitionClass::Exclusive && !voters.has_quorum() {
+            return Err(CommandError::NoQuorum { have: voters.have, need: voters.need.max(1) });
+        }
+
+        Ok(())
     }
 
     /// Requests the stop of an agent.
@@ -158,6 +173,7 @@ impl Supervision {
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
         let target = resolve_target(&name, view.gossip)?;
+
         out.event_by(actor, EventKind::AgentStopRequested { name: name.clone() });
         delete_replica_intents(&target.replicas_with_intent, out);
         write_intent(name, Intent { run: false, ..target.intent }, out);
@@ -178,6 +194,7 @@ impl Supervision {
     ) -> Result<(), CommandError> {
         let target = resolve_target(&name, view.gossip)?;
         self.check_quorum(&target.spec)?;
+
         out.event_by(actor, EventKind::AgentRestartRequested { name: name.clone() });
         delete_replica_intents(&target.replicas_with_intent, out);
         let generation = target.intent.generation + 1;
@@ -202,8 +219,10 @@ impl Supervision {
             // An ended instance is replaced only by one of a later generation.
             return self.restart_agent(actor, name, view, out);
         }
+
         let target = resolve_target(&name, view.gossip)?;
         self.check_quorum(&target.spec)?;
+
         out.event_by(actor, EventKind::AgentStartRequested { name: name.clone() });
         delete_replica_intents(&target.replicas_with_intent, out);
         write_intent(name, Intent { run: true, ..target.intent }, out);
@@ -225,6 +244,7 @@ impl Supervision {
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
         self.pin(name.clone(), to, view, out)?;
+
         if let Some(to) = to {
             out.event_by(actor, EventKind::AgentMoveRequested { name, to });
         }
@@ -241,14 +261,19 @@ impl Supervision {
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
         let target = resolve_target(&name, view.gossip)?;
+
         // If the agent can move by a hand-off, its node does that, and no restart is needed.
-        let holder = self.holder(&name, view).map(|(node, _)| node);
-        let is_handed_off =
-            holder.zip(to).is_some_and(|(from, to)| moves_by_hand_off(&name, from, to, view));
-        let needs_restart = to.is_some() && !is_handed_off;
-        let generation = target.intent.generation + u64::from(needs_restart);
-        let moves = target.intent.moves + u64::from(needs_restart);
-        let intent = Intent { pin: to, generation, moves, ..target.intent };
+        let needs_restart = match (self.holder(&name, view), to) {
+            (Some((from, _)), Some(to)) => !moves_by_hand_off(&name, from, to, view),
+            (None, Some(_)) => true,
+            (_, None) => false,
+        };
+        let mut intent = Intent { pin: to, ..target.intent };
+        if needs_restart {
+            intent.generation += 1;
+            intent.moves += 1;
+        }
+
         self.check_pin(&target.spec, &name, &Intent { pin: to, ..target.effective }, view)?;
         delete_replica_intents(&target.replicas_with_intent, out);
         write_intent(name, intent, out);
@@ -270,9 +295,12 @@ impl Supervision {
     ) -> Result<(), CommandError> {
         let target = resolve_target(name, view.gossip)?;
         self.check_pin(&target.spec, name, &Intent { pin: to, ..target.effective }, view)?;
+
         let change = |amendment: &mut Amendment| {
             amendment.pin = to;
-            amendment.moves = amendment.moves.saturating_add(u32::from(to.is_some()));
+            if to.is_some() {
+                amendment.moves = amendment.moves.saturating_add(1);
+            }
         };
         amend(view.gossip, name, change, out);
         Ok(())
@@ -294,28 +322,33 @@ impl Supervision {
         if target.spec.name != name {
             return Err(SpecError::Replica { of: target.spec.name.clone() }.into());
         }
+
         out.event_by(actor, EventKind::AgentRemoved { name: name.clone() });
         delete_replica_intents(&target.replicas_with_intent, out);
         remove_assignments(&target.spec, view.gossip, out);
         delete_existing(target.spec.instances().map(SharedKey::ProvenHost), view.gossip, out);
         delete_existing(target.spec.instances().map(SharedKey::StoppedServices), view.gossip, out);
         versions::delete_versions(&name, view.gossip, out);
+
         if target.spec.data.is_some() {
             out.write_shared(
                 SharedKey::RemovedData(target.intent.data_set),
                 SharedValue::RemovedData,
             );
         }
+
         delete_existing(target.spec.instances().map(SharedKey::Replacement), view.gossip, out);
-        let verdicts = target.spec.instances().map(SharedKey::UpdatePass);
-        let update = [SharedKey::Update(name.clone()), SharedKey::UpdateFailure(name.clone())];
-        delete_existing(verdicts.chain(update), view.gossip, out);
-        for key in [SharedKey::Spec(name.clone()), SharedKey::Intent(name)] {
-            out.write_shared(key, SharedValue::Deleted);
-        }
+        delete_existing(target.spec.instances().map(SharedKey::UpdatePass), view.gossip, out);
+        let update_keys = [SharedKey::Update(name.clone()), SharedKey::UpdateFailure(name.clone())];
+        delete_existing(update_keys.into_iter(), view.gossip, out);
+
+        out.write_shared(SharedKey::Spec(name.clone()), SharedValue::Deleted);
+        out.write_shared(SharedKey::Intent(name), SharedValue::Deleted);
         Ok(())
     }
 
+    /// Checks that the node to which `intent` pins the agent can run it, or else that the agent
+    /// needs no pin.
     fn check_pin(
         &self,
         spec: &AgentSpec,
@@ -323,26 +356,20 @@ impl Supervision {
         intent: &Intent,
         view: LocalView<'_>,
     ) -> Result<(), CommandError> {
-        let Some(node) = intent.pin else {
-            if spec.placement.strategy == PlacementStrategy::Pinned {
-                let needs = "a computer that is chosen for it";
-                return Err(SpecError::Needs { field: "the strategy pinned", needs }.into());
-            }
-            if spec.is_pinned() {
-                let field = "an agent that writes to folders or volumes of its computer";
-                let needs = "a chosen computer, or placement.shared_folders for a network share";
-                return Err(SpecError::Needs { field, needs }.into());
-            }
-            return Ok(());
-        };
+        let Some(node) = intent.pin else { return check_needs_no_pin(spec) };
+
         let candidates = self.candidates(view);
-        let pinned_candidate = candidates.iter().find(|candidate| candidate.node == node);
-        let pinned_candidate = pinned_candidate.ok_or(CommandError::NoNode { node })?;
+        let Some(pinned_candidate) = candidates.iter().find(|candidate| candidate.node == node)
+        else {
+            return Err(CommandError::NoNode { node });
+        };
+
         let reasons: Vec<String> = placement::exclusions(spec, intent, pinned_candidate)
             .iter()
             .chain(&data_exclusion(view, name, spec, pinned_candidate))
             .map(ToString::to_string)
             .collect();
+
         if reasons.is_empty() {
             Ok(())
         } else {
@@ -351,35 +378,84 @@ impl Supervision {
     }
 }
 
+/// Checks that the agent may be placed without a chosen computer.
+fn check_needs_no_pin(spec: &AgentSpec) -> Result<(), CommandError> {
+    if spec.placement.strategy == PlacementStrategy::Pinned {
+        let needs = "a computer that is chosen for it";
+        return Err(SpecError::Needs { field: "the strategy pinned", needs }.into());
+    }
+
+    if spec.is_pinned() {
+        let field = "an agent that writes to folders or volumes of its computer";
+        let needs = "a chosen computer, or placement.shared_folders for a network share";
+        return Err(SpecError::Needs { field, needs }.into());
+    }
+
+    Ok(())
+}
+
+/// Checks that no other agent or replica uses the name of a replica of `spec`, nor the name of the
+/// agent itself if it `is_new`.
+fn check_names_are_free(
+    spec: &AgentSpec,
+    is_new: bool,
+    gossip: &GossipState,
+) -> Result<(), CommandError> {
+    let mut names: Vec<Name> = Vec::new();
+    if spec.replica_count() > 1 {
+        names.extend(spec.instances().filter(|replica| *replica != spec.name));
+    }
+    if is_new {
+        names.push(spec.name.clone());
+    }
+
+    for name in names {
+        let is_agent = stored_agent(gossip, &name).is_some();
+        let is_foreign_replica =
+            desired_state(gossip, &name).is_some_and(|desired| desired.spec.name != spec.name);
+        if is_agent || is_foreign_replica {
+            return Err(CommandError::AgentExists { name });
+        }
+    }
+
+    Ok(())
+}
+
 /// Resolves `name` to an agent, a replicated agent or a replica.
 fn resolve_target(name: &Name, gossip: &GossipState) -> Result<NamedTarget, CommandError> {
     let pin = chosen_pin(gossip, name);
+
     if let Some((spec, intent)) = stored_agent(gossip, name) {
-        let generation_of = |copy: &Name| intent_of(gossip, copy).map(|intent| intent.generation);
-        let copies = spec.instances().filter(|copy| copy != name);
-        let generations: Vec<(Name, u64)> = copies
-            .filter_map(|copy| generation_of(&copy).map(|generation| (copy, generation)))
-            .collect();
-        // The common generation absorbs the highest one of a replica, so that no replica's
+        let mut replicas_with_intent = Vec::new();
+        let mut max_generation: u64 = 0;
+        for replica in spec.instances().filter(|replica| replica != name) {
+            if let Some(replica_intent) = intent_of(gossip, &replica) {
+                max_generation = max_generation.max(replica_intent.generation);
+                replicas_with_intent.push(replica);
+            }
+        }
+
+        // The common generation absorbs the highest generation of a replica, so that no replica's
         // generation decreases when the separate intents are deleted.
-        let max_generation =
-            generations.iter().map(|(_, generation)| *generation).max().unwrap_or(0);
         let intent = Intent { generation: intent.generation + max_generation, pin, ..intent };
-        let replicas = generations.into_iter().map(|(copy, _)| copy).collect();
         return Ok(NamedTarget {
             spec: Arc::clone(spec),
             intent,
             effective: intent,
-            replicas_with_intent: replicas,
+            replicas_with_intent,
         });
     }
-    let no_agent = || CommandError::NoAgent { name: name.clone() };
-    let desired = desired_state(gossip, name).ok_or_else(no_agent)?;
+
+    // No agent is stored under this name, so it can only be a replica.
+    let Some(desired) = desired_state(gossip, name) else {
+        return Err(CommandError::NoAgent { name: name.clone() });
+    };
     let effective = desired.intent;
     let intent = match intent_of(gossip, name) {
         Some(replica_intent) => Intent { pin, ..replica_intent },
         None => Intent { generation: 0, ..effective },
     };
+
     Ok(NamedTarget {
         spec: Arc::clone(desired.spec),
         intent,

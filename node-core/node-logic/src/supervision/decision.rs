@@ -1,4 +1,9 @@
 //! Decisions of this node about agents.
+//!
+//! `decide` compares the desired state of one agent with the instances that the members report, and
+//! returns what this node should do. It changes nothing; the state machine in `machine` carries the
+//! decision out. A few decisions fall to the steward, the one member that assigns nodes to the
+//! agents of a namespace.
 
 use std::{ops::RangeInclusive, sync::Arc};
 
@@ -74,93 +79,118 @@ impl DecisionInputs<'_> {
         {
             return Decision::Stop;
         }
-        let desired = self.desired_state(name);
-        let phase = hosted.map(|hosted| hosted.status.phase);
-        let Some(to_run) = desired.as_ref().filter(|desired| desired.intent.run) else {
-            // A finished agent stays listed until it is removed or started again.
-            return if phase.is_some() && (desired.is_none() || phase != Some(AgentPhase::Finished))
-            {
-                Decision::Stop
-            } else if desired.is_none() && self.must_unassign(name) {
-                Decision::Unassign
-            } else {
-                Decision::Nothing
+
+        let Some(desired) = self.desired_state(name) else {
+            // The agent has been removed.
+            return match hosted {
+                Some(_) => Decision::Stop,
+                None if self.must_unassign(name) => Decision::Unassign,
+                None => Decision::Nothing,
             };
         };
-        if let Some(hosted) = hosted {
-            return self.decide_hosted(hosted, to_run);
+
+        if !desired.intent.run {
+            // A finished agent stays listed until it is removed or started again.
+            let must_stop =
+                hosted.is_some_and(|hosted| hosted.status.phase != AgentPhase::Finished);
+            return if must_stop { Decision::Stop } else { Decision::Nothing };
         }
+
+        if let Some(hosted) = hosted {
+            return self.decide_hosted(hosted, &desired);
+        }
+
+        // An agent stays on its node while that node is present (S1).
         if self.holder(name).is_some() {
             return Decision::Nothing;
         }
-        if let Some(verdict) = self.judge_unplaced(to_run) {
-            return verdict;
-        }
-        if !settled || self.is_elsewhere(name) || !self.hold_reasons(to_run).is_empty() {
-            return Decision::Wait;
-        }
-        let generation = to_run.intent.generation;
-        match self.choose_or_retry(to_run) {
-            TargetChoice::Node(node) if node == self.me && !self.may_run(to_run) => Decision::Wait,
-            TargetChoice::Node(node) if node == self.me && self.lacks_lease(to_run) => {
-                Decision::Claim(to_run.instance_spec())
-            }
-            TargetChoice::Node(node) if node == self.me => {
-                let generations = generation.saturating_sub(to_run.intent.moves)..=generation;
-                let reason = self.start_reason(to_run);
-                Decision::Start { spec: to_run.instance_spec(), generations, reason }
-            }
-            TargetChoice::Assign(nodes) => Decision::Assign { nodes, generation },
-            TargetChoice::Node(_) | TargetChoice::Nowhere(_) => Decision::Wait,
-        }
+
+        self.decide_unhosted(&desired, settled)
     }
 
-    fn decide_hosted(&self, hosted: &HostedAgent, desired: &DesiredState<'_>) -> Decision {
+    /// Decides about an agent that should run, but that no present node hosts.
+    fn decide_unhosted(&self, desired: &DesiredState<'_>, settled: bool) -> Decision {
+        if let Some(verdict) = self.judge_unplaced(desired) {
+            return verdict;
+        }
+        if !settled || self.is_elsewhere(&desired.name) || !self.hold_reasons(desired).is_empty() {
+            return Decision::Wait;
+        }
+
         let generation = desired.intent.generation;
+        let target = match self.choose_or_retry(desired) {
+            TargetChoice::Node(node) => node,
+            TargetChoice::Assign(nodes) => return Decision::Assign { nodes, generation },
+            TargetChoice::Nowhere(_) => return Decision::Wait,
+        };
+
+        // Every node computes the target, and only the target itself starts the agent.
+        if target != self.me || !self.may_run(desired) {
+            return Decision::Wait;
+        }
+        if self.lacks_lease(desired) {
+            return Decision::Claim(desired.instance_spec());
+        }
+
+        let generations = generation.saturating_sub(desired.intent.moves)..=generation;
+        let reason = self.start_reason(desired);
+        Decision::Start { spec: desired.instance_spec(), generations, reason }
+    }
+
+    /// Decides about the local instance of an agent that should run.
+    fn decide_hosted(&self, hosted: &HostedAgent, desired: &DesiredState<'_>) -> Decision {
+        let is_outdated = hosted.status.generation < desired.intent.generation;
         if hosted.migration == MigrationStage::Arriving {
-            let is_outdated = hosted.status.generation < generation;
             return if is_outdated { Decision::Stop } else { Decision::Nothing };
         }
-        if hosted.status.generation < generation {
-            let is_pinned_elsewhere = self.candidates.iter().any(|candidate| {
-                desired.intent.pin == Some(candidate.node)
-                    && candidate.node != self.me
-                    && placement::exclusions(desired.spec, &desired.intent, candidate).is_empty()
-            });
-            if self.is_refused(desired) {
-                return Decision::Stop;
-            }
-            return Decision::Renew(
-                (!is_pinned_elsewhere).then(|| (desired.instance_spec(), generation)),
-            );
+        if is_outdated {
+            return self.decide_outdated(desired);
         }
+
         if let Some(verdict) = self.judge_trial(hosted, desired) {
             return verdict;
         }
         if hosted.status.phase == AgentPhase::Finished {
             return Decision::Finish;
         }
+
         // A parked instance is removed too, so that the agent tries the new files at once.
         if desired.spec.data.is_some() && Lineage::of(&desired.name, self.view).is_being_replaced()
         {
             return Decision::Stop;
         }
+
         // A restart after an exit would give the program the newest value of the secret.
         if !self.may_use_secrets(&hosted.spec, desired.intent.owner) {
             return Decision::Stop;
         }
+
         match self.check_running_conditions(hosted, desired) {
-            HostedDecision::Keep => {
-                let step = self.advance_update(hosted, desired);
-                if matches!(step, Decision::Nothing) {
-                    self.decide_return(hosted, desired)
-                } else {
-                    step
-                }
-            }
+            HostedDecision::Keep => match self.advance_update(hosted, desired) {
+                Decision::Nothing => self.decide_return(hosted, desired),
+                step => step,
+            },
             HostedDecision::Stop => Decision::Stop,
             HostedDecision::Restart => Decision::Restart,
         }
+    }
+
+    /// Decides about a local instance that was started before the latest restart or move.
+    fn decide_outdated(&self, desired: &DesiredState<'_>) -> Decision {
+        if self.is_refused(desired) {
+            return Decision::Stop;
+        }
+
+        // If the agent is pinned to another node that can run it, that node starts it.
+        if let Some(pin) = desired.intent.pin
+            && pin != self.me
+            && let Some(candidate) = self.candidate(pin)
+            && placement::exclusions(desired.spec, &desired.intent, candidate).is_empty()
+        {
+            return Decision::Renew(None);
+        }
+
+        Decision::Renew(Some((desired.instance_spec(), desired.intent.generation)))
     }
 
     /// Returns `true` if this node may not replace its instance of an agent by a new one.
@@ -170,6 +200,7 @@ impl DecisionInputs<'_> {
             && !placement::is_keeper(desired.spec, &desired.intent, self.me, role);
         let is_unsupported = summary_of(self.view.gossip, self.me)
             .is_some_and(|summary| placement::system_limit(desired.spec, &summary.os).is_some());
+
         is_distrusted
             || is_unsupported
             || !self.may_run(desired)
@@ -181,10 +212,12 @@ impl DecisionInputs<'_> {
     /// owner of the agent may use its secrets. No pin, assignment, freeze or data folder overrides
     /// that.
     fn may_run(&self, desired: &DesiredState<'_>) -> bool {
-        self.view.roster.role(self.me) != Some(Role::Observer)
-            && summary_of(self.view.gossip, self.me).is_some_and(|summary| {
-                placement::is_permitted(desired.spec, &desired.intent, self.me, summary)
-            })
+        if self.view.roster.role(self.me) == Some(Role::Observer) {
+            return false;
+        }
+        let Some(summary) = summary_of(self.view.gossip, self.me) else { return false };
+
+        placement::is_permitted(desired.spec, &desired.intent, self.me, summary)
             && self.may_use_secrets(desired.spec, desired.intent.owner)
     }
 
@@ -213,6 +246,7 @@ impl DecisionInputs<'_> {
                         | AgentPhase::BackingOff
                 )
         });
+
         if was_lost { PlacementReason::NodeDown } else { PlacementReason::Unplaced }
     }
 
@@ -220,11 +254,13 @@ impl DecisionInputs<'_> {
     fn must_unassign(&self, name: &Name) -> bool {
         let gossip = self.view.gossip;
         let is_assigned = gossip.shared().get(&SharedKey::Assignment(name.clone())).is_some();
-        let has_spec = |name: &Name| spec_of(gossip, name).is_some();
-        is_assigned
-            && !has_spec(name)
-            && !base_of(name).is_some_and(|base| self.instances(&base).contains(name))
-            && self.steward(name.namespace()) == Some(self.me)
+        if !is_assigned || spec_of(gossip, name).is_some() {
+            return false;
+        }
+
+        // A replica has no specification under its own name, but exists all the same.
+        let is_replica = base_of(name).is_some_and(|base| self.instances(&base).contains(name));
+        !is_replica && self.steward(name.namespace()) == Some(self.me)
     }
 }
 
@@ -233,10 +269,11 @@ pub(super) fn with_lost_node<'a>(
     candidates: &[PlacementCandidate<'a>],
     node: NodeId,
 ) -> Vec<PlacementCandidate<'a>> {
-    let mark_if_lost = |candidate: &PlacementCandidate<'a>| {
-        let reachability =
-            if candidate.node == node { MemberReachability::Away } else { candidate.reachability };
-        PlacementCandidate { reachability, ..*candidate }
-    };
-    candidates.iter().map(mark_if_lost).collect()
+    let mut candidates = candidates.to_vec();
+    for candidate in &mut candidates {
+        if candidate.node == node {
+            candidate.reachability = MemberReachability::Away;
+        }
+    }
+    candidates
 }

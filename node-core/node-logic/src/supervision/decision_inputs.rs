@@ -1,4 +1,8 @@
 //! Inputs of a decision about an agent, constant during the decision.
+//!
+//! `DecisionInputs` borrows everything that a decision may depend on. The rules of supervision are
+//! methods of this type in the neighbouring files; this file has the lookups that they share. The
+//! steward is the one member that assigns nodes to the agents of a namespace.
 
 use covey_types::{
     agent::{AgentPhase, AgentStatus},
@@ -54,19 +58,23 @@ impl<'a> DecisionInputs<'a> {
     /// gracefully and the final records, which name the new host, may still be in transit.
     #[must_use]
     pub fn is_elsewhere(&self, name: &Name) -> bool {
-        let LocalView { now, gossip, membership, .. } = self.view;
-        let has_left_recently = |node: NodeId| {
-            membership.state(node) == PeerState::Left
-                && self
-                    .partition
-                    .lost_since(node)
-                    .is_some_and(|left_at| now.at.since(left_at) < SHUTDOWN_GRACE)
-        };
-        self.holders.is_moving(name, self.view)
-            || self
-                .holders
-                .all(name, gossip)
-                .any(|(node, status)| status.phase.is_active() && has_left_recently(node))
+        if self.holders.is_moving(name, self.view) {
+            return true;
+        }
+
+        self.holders
+            .all(name, self.view.gossip)
+            .any(|(node, status)| status.phase.is_active() && self.has_left_recently(node))
+    }
+
+    /// Whether `node` left gracefully, so recently that it may still be shutting down.
+    fn has_left_recently(&self, node: NodeId) -> bool {
+        if self.view.membership.state(node) != PeerState::Left {
+            return false;
+        }
+
+        let Some(left_at) = self.partition.lost_since(node) else { return false };
+        self.view.now.at.since(left_at) < SHUTDOWN_GRACE
     }
 
     /// Returns the names of the instances behind `name`: the name itself, or its replicas.
@@ -95,7 +103,12 @@ impl<'a> DecisionInputs<'a> {
         if let Some((node, _)) = self.holder(name) {
             return Some(node);
         }
-        let desired = self.desired_state(name).filter(|desired| desired.intent.run)?;
+
+        let desired = self.desired_state(name)?;
+        if !desired.intent.run {
+            return None;
+        }
+
         self.assignments.assigned(name).or_else(|| self.assignment(&desired))
     }
 

@@ -1,4 +1,9 @@
 //! Desired state under a name, of an agent or of a replica.
+//!
+//! The desired state is assembled from several shared values. The specification says what to run,
+//! unless a failed update has put an earlier version, its fallback, into effect. The intent says
+//! whether and where a user wants it to run. An amendment holds the changes that the agent's host
+//! has made to that intent, and lapses with the user's next command.
 
 use std::sync::Arc;
 
@@ -40,16 +45,14 @@ impl DesiredState<'_> {
         }
     }
 
-    /// Returns `true` for an agent with data whose chosen node is a portable computer: the agent stays
-    /// there during a sleep and away from home, and is taken over only by choice.
+    /// Returns `true` for an agent with data whose chosen node is a portable computer: the agent
+    /// stays there during a sleep and away from home, and is taken over only by choice.
     #[must_use]
     pub fn travels(&self, view: LocalView<'_>) -> bool {
-        self.intent.pin.is_some_and(|pin| {
-            let summary = summary_of(view.gossip, pin);
-            summary.is_some_and(|summary| {
-                placement::travels_with(self.spec, &self.intent, pin, summary)
-            })
-        })
+        let Some(pin) = self.intent.pin else { return false };
+        let Some(summary) = summary_of(view.gossip, pin) else { return false };
+
+        placement::travels_with(self.spec, &self.intent, pin, summary)
     }
 }
 
@@ -69,21 +72,25 @@ pub fn stored_agent<'a>(
 /// then the sum of both generations, so that a restart through either intent takes effect.
 #[must_use]
 pub fn desired_state<'a>(gossip: &'a GossipState, name: &Name) -> Option<DesiredState<'a>> {
-    if let Some(spec) = spec_of(gossip, name) {
-        let intent = Intent { owner: owner_of(gossip, name)?, ..intent_of(gossip, name)? };
-        return (spec.replica_count() == 1).then(|| DesiredState {
-            name: name.clone(),
-            spec,
-            intent,
-        });
+    let Some(spec) = spec_of(gossip, name) else { return replica_state(gossip, name) };
+    if spec.replica_count() != 1 {
+        return None;
     }
+
+    let intent = Intent { owner: owner_of(gossip, name)?, ..intent_of(gossip, name)? };
+    Some(DesiredState { name: name.clone(), spec, intent })
+}
+
+/// Returns the desired state of the replica `name`; `None` if no agent has such a replica.
+fn replica_state<'a>(gossip: &'a GossipState, name: &Name) -> Option<DesiredState<'a>> {
     let base = base_of(name)?;
     let (spec, common_intent) = stored_agent(gossip, &base)?;
     let number = number_of(name)?;
     if spec.replica_count() == 1 || number > spec.replica_count() {
         return None;
     }
-    let intent = match intent_of(gossip, name) {
+
+    let mut intent = match intent_of(gossip, name) {
         Some(replica_intent) => Intent {
             generation: common_intent.generation + replica_intent.generation,
             data_set: common_intent.data_set,
@@ -91,30 +98,36 @@ pub fn desired_state<'a>(gossip: &'a GossipState, name: &Name) -> Option<Desired
         },
         None => common_intent,
     };
-    let intent = Intent { owner: owner_of(gossip, &base)?, ..intent };
+    intent.owner = owner_of(gossip, &base)?;
+
     Some(DesiredState { name: name.clone(), spec, intent })
 }
 
 /// Returns the signer of the specification that is in effect under exactly this name.
 #[must_use]
 pub fn owner_of(gossip: &GossipState, name: &Name) -> Option<NodeId> {
-    let fallback_stamp = fallback_in_effect(gossip, name).map(|fallback| fallback.written);
-    let stamp = fallback_stamp.or_else(|| gossip.shared().stamp(&SharedKey::Spec(name.clone())));
-    stamp.map(|stamp| stamp.node)
+    let stamp = match fallback_in_effect(gossip, name) {
+        Some(fallback) => fallback.written,
+        None => gossip.shared().stamp(&SharedKey::Spec(name.clone()))?,
+    };
+    Some(stamp.node)
 }
 
 /// Returns the specification that is in effect under exactly this name: the latest one, or the
 /// fallback of its failed update.
 #[must_use]
 pub fn spec_of<'a>(gossip: &'a GossipState, name: &Name) -> Option<&'a Arc<AgentSpec>> {
-    let value = gossip.shared().get(&SharedKey::Spec(name.clone()))?;
-    if let SharedValue::Spec(spec) = value { Some(in_effect(gossip, spec)) } else { None }
+    match gossip.shared().get(&SharedKey::Spec(name.clone()))? {
+        SharedValue::Spec(spec) => Some(in_effect(gossip, spec)),
+        _ => None,
+    }
 }
 
 /// Returns all specifications that are in effect, ordered by name.
 pub fn specs(gossip: &GossipState) -> impl Iterator<Item = &Arc<AgentSpec>> {
-    gossip.shared().iter().filter_map(move |(_, value)| {
-        if let SharedValue::Spec(spec) = value { Some(in_effect(gossip, spec)) } else { None }
+    gossip.shared().iter().filter_map(move |(_, value)| match value {
+        SharedValue::Spec(spec) => Some(in_effect(gossip, spec)),
+        _ => None,
     })
 }
 
@@ -128,8 +141,10 @@ fn in_effect<'a>(gossip: &'a GossipState, latest: &'a Arc<AgentSpec>) -> &'a Arc
     fallback_in_effect(gossip, &latest.name).map_or(latest, |fallback| fallback.spec)
 }
 
+/// Returns the version that an agent has fallen back to; `None` unless its update has failed.
 fn fallback_in_effect<'a>(gossip: &'a GossipState, name: &Name) -> Option<KnownVersion<'a>> {
-    Update::of(gossip, name).filter(|update| update.failure().is_some())?.fallback()
+    let update = Update::of(gossip, name)?;
+    if update.failure().is_some() { update.fallback() } else { None }
 }
 
 /// Returns the intent under exactly this name, with its amendment. A replica has one only if a user
@@ -137,21 +152,26 @@ fn fallback_in_effect<'a>(gossip: &'a GossipState, name: &Name) -> Option<KnownV
 #[must_use]
 pub fn intent_of(gossip: &GossipState, name: &Name) -> Option<Intent> {
     match amendment_of(gossip, name) {
-        Some(amendment) => Some(amendment.apply(requested_intent(gossip, name)?.1)),
+        Some(amendment) => {
+            requested_intent(gossip, name).map(|(_, intent)| amendment.apply(intent))
+        }
         None => stored_intent(gossip, name).map(|(_, intent)| intent),
     }
 }
 
 /// Returns the stamp of the last change of [`intent_of`], by a user or a host.
 pub(super) fn intent_stamp(gossip: &GossipState, name: &Name) -> Option<Stamp> {
-    let is_amended = amendment_of(gossip, name).is_some();
-    let key = if is_amended { SharedKey::Amendment } else { SharedKey::Intent };
-    gossip.shared().stamp(&key(name.clone()))
+    let key = match amendment_of(gossip, name) {
+        Some(_) => SharedKey::Amendment(name.clone()),
+        None => SharedKey::Intent(name.clone()),
+    };
+    gossip.shared().stamp(&key)
 }
 
 /// Returns the pin that a user chose for an agent or a replica.
 pub(super) fn chosen_pin(gossip: &GossipState, name: &Name) -> Option<NodeId> {
-    requested_intent(gossip, name)?.1.pin
+    let (_, intent) = requested_intent(gossip, name)?;
+    intent.pin
 }
 
 /// Amends the intent of an agent or a replica, as its host.
@@ -161,10 +181,12 @@ pub(super) fn amend(
     change: impl FnOnce(&mut Amendment),
     out: &mut Outbox,
 ) {
-    let Some((of, _)) = requested_intent(gossip, name) else { return };
-    let unchanged = Amendment { of, finished: false, moves: 0, pin: None };
+    let Some((stamp, _)) = requested_intent(gossip, name) else { return };
+
+    let unchanged = Amendment { of: stamp, finished: false, moves: 0, pin: None };
     let mut amendment = amendment_of(gossip, name).unwrap_or(unchanged);
     change(&mut amendment);
+
     let value = SharedValue::Amendment(Arc::new(amendment));
     out.write_shared(SharedKey::Amendment(name.clone()), value);
 }
@@ -173,20 +195,32 @@ pub(super) fn amend(
 fn amendment_of(gossip: &GossipState, name: &Name) -> Option<Amendment> {
     let value = gossip.shared().get(&SharedKey::Amendment(name.clone()))?;
     let SharedValue::Amendment(amendment) = value else { return None };
-    (requested_intent(gossip, name)?.0 == amendment.of).then_some(**amendment)
+
+    let (stamp, _) = requested_intent(gossip, name)?;
+    if stamp == amendment.of { Some(**amendment) } else { None }
 }
 
 /// Returns the intent of a user that applies to `name`, with its stamp. For a replica without a
 /// separate intent, that is the common one, with the generation 0.
 fn requested_intent(gossip: &GossipState, name: &Name) -> Option<(Stamp, Intent)> {
-    stored_intent(gossip, name).or_else(|| {
-        let base = base_of(name).filter(|_| spec_of(gossip, name).is_none())?;
-        let (stamp, common_intent) = stored_intent(gossip, &base)?;
-        Some((stamp, Intent { generation: 0, ..common_intent }))
-    })
+    if let Some(own_intent) = stored_intent(gossip, name) {
+        return Some(own_intent);
+    }
+
+    // A name with its own specification is not a replica, even if it looks like one.
+    let base = base_of(name)?;
+    if spec_of(gossip, name).is_some() {
+        return None;
+    }
+
+    let (stamp, common_intent) = stored_intent(gossip, &base)?;
+    Some((stamp, Intent { generation: 0, ..common_intent }))
 }
 
 fn stored_intent(gossip: &GossipState, name: &Name) -> Option<(Stamp, Intent)> {
     let (stamp, value) = gossip.shared().entry(&SharedKey::Intent(name.clone()))?;
-    if let SharedValue::Intent(intent) = value.known() { Some((stamp, **intent)) } else { None }
+    match value.known() {
+        SharedValue::Intent(intent) => Some((stamp, **intent)),
+        _ => None,
+    }
 }

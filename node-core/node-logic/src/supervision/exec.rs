@@ -1,4 +1,7 @@
 //! Right to run commands in an agent, and to change its files.
+//!
+//! A command in an agent can do whatever the agent can, and sees its secrets. The user therefore
+//! needs the same rights as for starting that agent on its computer.
 
 use covey_types::{
     agent::{AgentSpec, Intent},
@@ -8,8 +11,8 @@ use covey_types::{
 
 use crate::supervision::{LocalView, desired_state, placement::is_permitted, summary_of};
 
-/// Checks that the user of `member` may start the instance `spec` on `host`. The error is the
-/// missing right, as a fragment for that user.
+/// Checks that the user of `member` may start the instance `spec` on `host`. The error names the
+/// missing right, as part of a sentence for that user.
 pub(crate) fn check_exec(
     spec: &AgentSpec,
     host: NodeId,
@@ -22,6 +25,7 @@ pub(crate) fn check_exec(
     let Some(desired) = desired_state(view.gossip, &spec.name) else {
         return Err("the agent was removed".to_owned());
     };
+
     let intent = Intent { owner: member, ..desired.intent };
     let summary = summary_of(view.gossip, host);
     if !summary.is_some_and(|summary| is_permitted(spec, &intent, host, summary)) {
@@ -29,9 +33,11 @@ pub(crate) fn check_exec(
             "the computer of the agent accepts no such programs from other computers".to_owned()
         );
     }
+
     let rights = view.secret_rights();
-    let denied_secret = spec.secrets.iter().find(|name| rights.denies_use(name, member));
-    denied_secret.map_or(Ok(()), |name| {
-        Err(format!("the agent has the secret {name}, which this computer may not read"))
-    })
+    if let Some(name) = spec.secrets.iter().find(|name| rights.denies_use(name, member)) {
+        return Err(format!("the agent has the secret {name}, which this computer may not read"));
+    }
+
+    Ok(())
 }

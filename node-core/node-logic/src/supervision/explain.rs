@@ -1,4 +1,9 @@
 //! Explanations of placements, and fail-over targets.
+//!
+//! These functions answer two questions of users: why an agent does not run, and where it would go
+//! if its node failed. They use the same rules as the real decisions, but change nothing.
+
+use std::cmp::Reverse;
 
 use covey_types::{
     agent::{AgentPhase, PartitionClass},
@@ -7,7 +12,7 @@ use covey_types::{
 
 use crate::supervision::{
     DesiredState, HoldReason, NodeRating, TargetChoice, decision::with_lost_node,
-    decision_inputs::DecisionInputs, placement::PlacementCandidate,
+    decision_inputs::DecisionInputs,
 };
 
 /// Candidate nodes of an agent, and the reasons why it does not run.
@@ -34,11 +39,17 @@ impl DecisionInputs<'_> {
     #[must_use]
     pub fn explain(&self, desired: &DesiredState<'_>, settled: bool) -> Explanation {
         let mut ratings = self.rate_nodes(desired);
-        let rank = |rating: &NodeRating| {
-            let tier = std::cmp::Reverse((rating.replicas, rating.is_last_choice));
-            (rating.excluded.is_empty(), tier, rating.rating, rating.node)
-        };
-        ratings.sort_by_key(|candidate| std::cmp::Reverse(rank(candidate)));
+        ratings.sort_by_key(|candidate| {
+            let is_excluded = !candidate.excluded.is_empty();
+            (
+                is_excluded,
+                candidate.replicas,
+                candidate.is_last_choice,
+                Reverse(candidate.rating),
+                Reverse(candidate.node),
+            )
+        });
+
         Explanation { candidates: ratings, hold_reasons: self.waiting_reasons(desired, settled) }
     }
 
@@ -63,9 +74,11 @@ impl DecisionInputs<'_> {
             None if !desired.intent.run => return Vec::new(),
             None => {}
         }
+
         let mut holds = self.hold_reasons(desired);
         match self.choose(desired, false) {
             TargetChoice::Nowhere(hold) => holds.push(hold),
+            // The target is of no interest while something else holds the agent back.
             _ if !holds.is_empty() => {}
             TargetChoice::Node(node) => {
                 holds.push(match self.agent_leases.refused(&desired.name) {
@@ -75,6 +88,7 @@ impl DecisionInputs<'_> {
             }
             TargetChoice::Assign(_) => holds.push(HoldReason::Steward(self.me)),
         }
+
         if !settled {
             holds.push(HoldReason::Settling);
         }
@@ -87,51 +101,69 @@ impl DecisionInputs<'_> {
         let candidates = with_lost_node(self.candidates, node);
         let mut assignments = self.assignments.clone();
         let mut targets = Vec::new();
+
         for (name, _) in self.view.gossip.agents_of(node) {
             let is_hosted_there = self.holder(name).is_some_and(|(holder, _)| holder == node);
-            let Some(desired) =
-                self.desired_state(name).filter(|desired| desired.intent.run && is_hosted_there)
-            else {
+            let Some(desired) = self.desired_state(name) else { continue };
+            if !is_hosted_there || !desired.intent.run {
                 continue;
-            };
+            }
+
             let inputs =
                 DecisionInputs { candidates: &candidates, assignments: &assignments, ..*self };
-            let target = inputs.failover_target(&desired, node);
-            if let Some(to) = target.to {
-                assignments.assign(name, to);
-            }
-            targets.push(target);
+            let (to, hold_reasons) = match inputs.failover_target(&desired, node) {
+                Ok(to) => {
+                    // The forecasts for the remaining agents must take this placement into account.
+                    assignments.assign(name, to);
+                    (Some(to), Vec::new())
+                }
+                Err(hold) => (None, vec![hold]),
+            };
+            targets.push(FailoverTarget { name: name.clone(), to, hold_reasons });
         }
+
         targets
     }
 
-    fn failover_target(&self, desired: &DesiredState<'_>, lost: NodeId) -> FailoverTarget {
-        let side = self.side();
-        let is_in_minority =
-            desired.spec.class == PartitionClass::MajorityOnly && !side.is_majority();
+    /// Returns the node that would take an agent over from `lost`, or the reason why there is no
+    /// definite node.
+    fn failover_target(
+        &self,
+        desired: &DesiredState<'_>,
+        lost: NodeId,
+    ) -> Result<NodeId, HoldReason> {
         // The data of an agent that travels with its computer is taken over only by choice.
         let awaits_data = desired.intent.pin == Some(lost)
             && desired.travels(self.view)
             && desired.spec.class != PartitionClass::AnyPartition
             && desired.spec.data.as_ref().is_some_and(|folder| !folder.unattended);
-        let (to, hold) = match self.choose_capable(desired, true) {
-            _ if awaits_data => (None, Some(HoldReason::DataAway(lost))),
-            _ if is_in_minority => (None, Some(HoldReason::Minority(side))),
-            TargetChoice::Node(node) => (Some(node), None),
-            TargetChoice::Assign(nodes) => match nodes[..] {
-                [node] => (Some(node), None),
-                _ => (None, Some(HoldReason::AnyOf(nodes))),
+        if awaits_data {
+            return Err(HoldReason::DataAway(lost));
+        }
+
+        let side = self.side();
+        if desired.spec.class == PartitionClass::MajorityOnly && !side.is_majority() {
+            return Err(HoldReason::Minority(side));
+        }
+
+        match self.choose_capable(desired, true) {
+            TargetChoice::Node(node) => Ok(node),
+            TargetChoice::Assign(nodes) => match nodes.as_slice() {
+                [node] => Ok(*node),
+                _ => Err(HoldReason::AnyOf(nodes)),
             },
             TargetChoice::Nowhere(HoldReason::Nowhere) => {
-                (None, Some(self.only_host(desired, lost).unwrap_or(HoldReason::Nowhere)))
+                Err(self.only_host(desired, lost).unwrap_or(HoldReason::Nowhere))
             }
-            TargetChoice::Nowhere(hold) => (None, Some(hold)),
-        };
-        FailoverTarget { name: desired.name.clone(), to, hold_reasons: hold.into_iter().collect() }
+            TargetChoice::Nowhere(hold) => Err(hold),
+        }
     }
 
     fn title_of(&self, node: NodeId) -> String {
-        self.candidate(node).map_or_else(|| node.short(), PlacementCandidate::title)
+        match self.candidate(node) {
+            Some(candidate) => candidate.title(),
+            None => node.short(),
+        }
     }
 
     /// Returns a hold reason as a text for users.

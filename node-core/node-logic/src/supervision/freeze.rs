@@ -4,12 +4,9 @@
 //! after a restart of that node, and waits while the node is away. Agents that a user started,
 //! restarted or moved since are placed as usual, and so are agents that ran on no node.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use covey_types::{
-    hlc::Stamp,
-    ids::{Name, NodeId},
-};
+use covey_types::hlc::Stamp;
 
 use crate::{
     gossip::GossipState,
@@ -23,20 +20,27 @@ use crate::{
 /// Returns the freeze of placement with its time and author; `None` if placement is not frozen.
 pub(crate) fn freeze_of(gossip: &GossipState) -> Option<(Stamp, &Freeze)> {
     let stamp = gossip.shared().stamp(&SharedKey::Freeze)?;
-    let value = gossip.shared().get(&SharedKey::Freeze)?;
-    if let SharedValue::Freeze(freeze) = value { Some((stamp, &**freeze)) } else { None }
+    match gossip.shared().get(&SharedKey::Freeze)? {
+        SharedValue::Freeze(freeze) => Some((stamp, &**freeze)),
+        _ => None,
+    }
 }
 
 impl Supervision {
     /// Returns a freeze of all agents on present nodes.
     pub(crate) fn freeze(&self, view: LocalView<'_>) -> Freeze {
-        let held_by = |node: NodeId| {
-            let names = view.gossip.agents_of(node).map(|(name, _)| name.clone());
-            let is_held =
-                |name: &Name| self.holder(name, view).is_some_and(|(holder, _)| holder == node);
-            names.filter(is_held).collect::<BTreeSet<Name>>()
-        };
-        Freeze { agents: view.roster.iter().map(|(node, _)| (node, held_by(node))).collect() }
+        let mut agents = BTreeMap::new();
+        for (node, _) in view.roster.iter() {
+            let mut held = BTreeSet::new();
+            for (name, _) in view.gossip.agents_of(node) {
+                if self.holder(name, view).is_some_and(|(holder, _)| holder == node) {
+                    held.insert(name.clone());
+                }
+            }
+            agents.insert(node, held);
+        }
+
+        Freeze { agents }
     }
 }
 
@@ -45,19 +49,23 @@ impl DecisionInputs<'_> {
     pub(super) fn frozen_target(&self, desired: &DesiredState<'_>) -> Option<TargetChoice> {
         let gossip = self.view.gossip;
         let (freeze_stamp, freeze) = freeze_of(gossip)?;
-        let is_newer = |name: &Name| intent_stamp(gossip, name) > Some(freeze_stamp);
-        // A replica follows the intent of the replicated agent, unless a user gave it a separate one.
-        if is_newer(&desired.name) || is_newer(&desired.spec.name) {
+
+        // A command after the freeze releases the agent. For a replica, the command may have gone
+        // to its own intent or to the intent of the replicated agent.
+        let own_stamp = intent_stamp(gossip, &desired.name);
+        let common_stamp = intent_stamp(gossip, &desired.spec.name);
+        if own_stamp > Some(freeze_stamp) || common_stamp > Some(freeze_stamp) {
             return None;
         }
+
         let (node, _) = freeze.agents.iter().find(|(_, agents)| agents.contains(&desired.name))?;
         let is_eligible = self
             .candidate(*node)
             .is_some_and(|candidate| exclusions_of(self.view, desired, candidate).is_empty());
-        Some(if is_eligible {
-            TargetChoice::Node(*node)
-        } else {
-            TargetChoice::Nowhere(HoldReason::Frozen(*node))
-        })
+        if !is_eligible {
+            return Some(TargetChoice::Nowhere(HoldReason::Frozen(*node)));
+        }
+
+        Some(TargetChoice::Node(*node))
     }
 }

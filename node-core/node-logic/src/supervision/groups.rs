@@ -1,11 +1,10 @@
 //! Supervision groups: restarts after the exit of a sibling, across nodes.
 //!
 //! A supervision group has no coordinator. Every status carries the time of the agent's latest
-//! unexpected exit ([`AgentStatus::crash_epoch`](covey_types::agent::AgentStatus::crash_epoch)) as an epoch,
-//! which lies between the epochs of the instances before and after the exit. A member whose
-//! instance is older than a relevant exit of a sibling is restarted, and its new instance is then
-//! younger than that exit. The rule therefore converges, regardless of the node and the order in
-//! which it is applied.
+//! unexpected exit (`AgentStatus::crash_epoch`) as an epoch, which lies between the epochs of the
+//! instances before and after the exit. A member whose instance is older than a relevant exit of a
+//! sibling is restarted, and its new instance is then younger than that exit. The rule therefore
+//! converges, regardless of the node and the order in which it is applied.
 
 use covey_types::{
     agent::{AgentPhase, AgentStatus, GroupStrategy, SupervisionGroup},
@@ -14,76 +13,81 @@ use covey_types::{
 
 use crate::supervision::{DesiredState, decision_inputs::DecisionInputs, stored_agent};
 
+/// Another agent or replica in the same supervision group.
 struct Sibling<'a> {
     name: Name,
+    /// Position in the start order of the group; lower numbers start first.
     order: u32,
+    /// `None` if no present node hosts the sibling.
     status: Option<&'a AgentStatus>,
+}
+
+impl Sibling<'_> {
+    fn has_failed(&self) -> bool {
+        self.status.is_some_and(|status| status.phase == AgentPhase::Failed)
+    }
+
+    /// Whether the sibling runs or has ended, so that later agents need not wait for it.
+    fn is_past_start(&self) -> bool {
+        let Some(status) = self.status else { return false };
+        matches!(status.phase, AgentPhase::Running | AgentPhase::Finished | AgentPhase::Failed)
+    }
 }
 
 impl<'a> DecisionInputs<'a> {
     /// Returns `true` if a relevant sibling ended unexpectedly after the start of instance `epoch`.
     pub(super) fn has_sibling_failed(&self, desired: &DesiredState<'_>, epoch: Epoch) -> bool {
         self.restart_siblings(desired)
-            .any(|sibling| sibling.status.is_some_and(|s| s.crash_epoch > epoch))
+            .iter()
+            .any(|sibling| sibling.status.is_some_and(|status| status.crash_epoch > epoch))
     }
 
     /// Returns a relevant sibling that exceeded its restart limit, which keeps this agent from
     /// running.
     pub(super) fn failed_sibling(&self, desired: &DesiredState<'_>) -> Option<Name> {
-        let has_failed = |status: &AgentStatus| status.phase == AgentPhase::Failed;
-        self.restart_siblings(desired)
-            .find(|sibling| sibling.status.is_some_and(has_failed))
-            .map(|sibling| sibling.name)
+        let failed = self.restart_siblings(desired).into_iter().find(Sibling::has_failed)?;
+        Some(failed.name)
     }
 
     /// Returns a sibling with a lower start order that must run before this agent starts.
     pub(super) fn earlier_sibling(&self, desired: &DesiredState<'_>) -> Option<Name> {
         let group = desired.spec.group.as_ref()?;
-        let is_past_start = |status: &AgentStatus| {
-            matches!(status.phase, AgentPhase::Running | AgentPhase::Finished | AgentPhase::Failed)
-        };
         self.siblings(desired, group)
-            .find(|sibling| {
-                sibling.order < group.order && !sibling.status.is_some_and(is_past_start)
-            })
+            .into_iter()
+            .find(|sibling| sibling.order < group.order && !sibling.is_past_start())
             .map(|sibling| sibling.name)
     }
 
     /// Returns the siblings whose exits restart this agent.
-    fn restart_siblings(&self, desired: &DesiredState<'_>) -> impl Iterator<Item = Sibling<'a>> {
-        let group = desired.spec.group.as_ref();
-        let siblings = group.into_iter().flat_map(|group| self.siblings(desired, group));
-        let rule = group.map(|group| (group.strategy, group.order));
-        siblings.filter(move |sibling| match rule {
-            Some((GroupStrategy::OneForAll, _)) => true,
-            Some((GroupStrategy::RestForOne, order)) => sibling.order < order,
-            Some((GroupStrategy::OneForOne, _)) | None => false,
-        })
+    fn restart_siblings(&self, desired: &DesiredState<'_>) -> Vec<Sibling<'a>> {
+        let Some(group) = &desired.spec.group else { return Vec::new() };
+
+        let mut siblings = self.siblings(desired, group);
+        siblings.retain(|sibling| match group.strategy {
+            GroupStrategy::OneForAll => true,
+            GroupStrategy::RestForOne => sibling.order < group.order,
+            GroupStrategy::OneForOne => false,
+        });
+        siblings
     }
 
     /// Returns the other agents of the supervision group that should run.
-    fn siblings(
-        &self,
-        desired: &DesiredState<'_>,
-        group: &SupervisionGroup,
-    ) -> impl Iterator<Item = Sibling<'a>> {
-        let inputs = *self;
-        let own_name = desired.name.clone();
-        let members: Vec<&'a Name> = self.relations.members(&group.name).collect();
-        members
-            .into_iter()
-            .filter_map(move |member| stored_agent(inputs.view.gossip, member))
-            .flat_map(|(spec, _)| {
-                let order = spec.group.as_ref().map_or(0, |group| group.order);
-                spec.instances().map(move |name| (name, order))
-            })
-            .filter(move |(name, _)| *name != own_name)
-            .filter(move |(name, _)| {
-                inputs.desired_state(name).is_some_and(|desired| desired.intent.run)
-            })
-            .map(move |(name, order)| {
-                let status = inputs.holder(&name).map(|(_, status)| status);
-                Sibling { name, order, status }
-            })
+    fn siblings(&self, desired: &DesiredState<'_>, group: &SupervisionGroup) -> Vec<Sibling<'a>> {
+        let mut siblings = Vec::new();
+        for member in self.relations.members(&group.name) {
+            let Some((spec, _)) = stored_agent(self.view.gossip, member) else { continue };
+            let order = spec.group.as_ref().map_or(0, |group| group.order);
+
+            for name in spec.instances() {
+                // A stopped sibling neither delays nor restarts this agent.
+                let should_run = self.desired_state(&name).is_some_and(|state| state.intent.run);
+                if name != desired.name && should_run {
+                    let status = self.holder(&name).map(|(_, status)| status);
+                    siblings.push(Sibling { name, order, status });
+                }
+            }
+        }
+
+        siblings
     }
 }

@@ -1,4 +1,8 @@
-//! Hosting nodes of agents, and the number of agents per node.
+//! Index from each agent to the nodes that report it.
+//!
+//! Several nodes may report one agent: during a move, after a partition, or because the record of
+//! an absent node remains. The holder is the one present node whose report counts. The index also
+//! remembers agents whose new records are still in transit, so that they are not started twice.
 
 use std::collections::BTreeMap;
 
@@ -19,13 +23,25 @@ use crate::{
 pub struct ReportingNodes {
     /// Hosting nodes, rarely more than one per agent.
     nodes: BTreeMap<Name, Vec<NodeId>>,
+    /// Number of agents that each node reports.
     counts: BTreeMap<NodeId, u32>,
-    /// Forwarding records of moved agents, with the time of receipt. They are copied here because
-    /// the source node loses its records when it restarts.
-    moved: BTreeMap<Name, (ForwardingRecord, Instant)>,
-    /// Hosts of stacks that have restarted, and whose new records have not arrived, with the time
-    /// of their return.
-    returning: BTreeMap<Name, (NodeId, Instant)>,
+    /// Forwarding records of moved agents. They are copied here because the source node loses its
+    /// records when it restarts.
+    moved: BTreeMap<Name, Forwarding>,
+    /// Restarted hosts whose new records have not arrived, by the name of their stack.
+    returning: BTreeMap<Name, ReturningHost>,
+}
+
+#[derive(Debug)]
+struct Forwarding {
+    record: ForwardingRecord,
+    received_at: Instant,
+}
+
+#[derive(Debug)]
+struct ReturningHost {
+    node: NodeId,
+    returned_at: Instant,
 }
 
 impl ReportingNodes {
@@ -34,30 +50,23 @@ impl ReportingNodes {
     pub fn record_hosting(&mut self, node: NodeId, name: &Name, is_hosted: bool) -> (u32, u32) {
         let count = self.counts.entry(node).or_default();
         let before = *count;
-        match self.nodes.get_mut(name) {
-            Some(nodes) => {
-                let position = nodes.iter().position(|host| *host == node);
-                match position {
-                    Some(index) if !is_hosted => {
-                        nodes.swap_remove(index);
-                        *count = before.saturating_sub(1);
-                    }
-                    None if is_hosted => {
-                        nodes.push(node);
-                        *count = before + 1;
-                    }
-                    Some(_) | None => {}
-                }
-                if nodes.is_empty() {
-                    self.nodes.remove(name);
-                }
+
+        let hosts = self.nodes.entry(name.clone()).or_default();
+        match hosts.iter().position(|host| *host == node) {
+            Some(index) if !is_hosted => {
+                hosts.swap_remove(index);
+                *count = before.saturating_sub(1);
             }
             None if is_hosted => {
-                self.nodes.insert(name.clone(), vec![node]);
+                hosts.push(node);
                 *count = before + 1;
             }
-            None => {}
+            _ => {}
         }
+        if hosts.is_empty() {
+            self.nodes.remove(name);
+        }
+
         (before, *count)
     }
 
@@ -65,42 +74,49 @@ impl ReportingNodes {
     pub fn record_target(&mut self, origin: NodeId, name: &Name, view: LocalView<'_>) {
         let key = NodeRecordKey::Forwarding(name.clone());
         if let Some(NodeRecord::Forwarding(record)) = view.gossip.record_of(origin, &key) {
-            self.moved.insert(name.clone(), (*record, view.now.at));
+            let forwarding = Forwarding { record: *record, received_at: view.now.at };
+            self.moved.insert(name.clone(), forwarding);
         }
     }
 
     /// Removes the moves whose agents are known to have arrived, or should have by now.
     pub fn sweep(&mut self, view: LocalView<'_>) {
-        self.moved.retain(|_, forwarding| is_under_way(*forwarding, view));
-        self.returning.retain(|_, (_, at)| view.now.at.since(*at) < ForwardingRecord::LIFETIME);
+        self.moved.retain(|_, forwarding| forwarding.is_under_way(view));
+        self.returning
+            .retain(|_, host| view.now.at.since(host.returned_at) < ForwardingRecord::LIFETIME);
     }
 
-    /// Handles the withdrawn status of an agent. A restart of `node` withdraws all its records, also
-    /// those of the stacks that still run there.
+    /// Handles the withdrawn status of an agent. A restart of `node` withdraws all its records,
+    /// even for the stacks whose containers still run there.
     pub(super) fn record_withdrawal(&mut self, node: NodeId, name: &Name, view: LocalView<'_>) {
-        let has_restarted = view.roster.role(node).is_some()
-            && view.gossip.agent_records_version(node).is_none_or(|it| it.version == 0);
-        if has_restarted
-            && desired_state(view.gossip, name).is_some_and(|it| it.spec.outlives_node())
+        let is_member = view.roster.role(node).is_some();
+        let has_restarted =
+            view.gossip.agent_records_version(node).is_none_or(|records| records.version == 0);
+        if !is_member || !has_restarted {
+            return;
+        }
+
+        if let Some(desired) = desired_state(view.gossip, name)
+            && desired.spec.outlives_node()
         {
-            self.returning.insert(name.clone(), (node, view.now.at));
+            self.returning.insert(name.clone(), ReturningHost { node, returned_at: view.now.at });
         }
     }
 
     /// Ends the wait for the records of a restarted node.
     pub(super) fn end_return(&mut self, node: NodeId) {
-        self.returning.retain(|_, (host, _)| *host != node);
+        self.returning.retain(|_, host| host.node != node);
     }
 
     /// Returns the restarted node that may have attached to the stack `name`.
     pub(super) fn returning_host(&self, name: &Name) -> Option<NodeId> {
-        self.returning.get(name).map(|(node, _)| *node)
+        self.returning.get(name).map(|host| host.node)
     }
 
     /// Returns `true` if `name` was moved to a present node that has not reported since.
     #[must_use]
     pub fn is_moving(&self, name: &Name, view: LocalView<'_>) -> bool {
-        self.moved.get(name).is_some_and(|forwarding| is_under_way(*forwarding, view))
+        self.moved.get(name).is_some_and(|forwarding| forwarding.is_under_way(view))
     }
 
     /// Returns the number of agents on `node`.
@@ -115,7 +131,7 @@ impl ReportingNodes {
         name: &Name,
         gossip: &'a GossipState,
     ) -> impl Iterator<Item = (NodeId, &'a AgentStatus)> {
-        let nodes = self.nodes.get(name).map_or(&[][..], Vec::as_slice);
+        let nodes = self.nodes.get(name).map(Vec::as_slice).unwrap_or_default();
         nodes.iter().filter_map(|node| Some((*node, status_of(gossip, *node, name)?)))
     }
 
@@ -135,21 +151,22 @@ impl ReportingNodes {
     /// Returns the present node that prepares to receive the state of `name`.
     #[must_use]
     pub fn migration_target(&self, name: &Name, view: LocalView<'_>) -> Option<NodeId> {
-        let mut reports = self.all(name, view.gossip);
-        let is_arriving = |node, status: &AgentStatus| {
-            status.phase == AgentPhase::Arriving && view.membership.is_present(node)
-        };
-        reports.find(|(node, status)| is_arriving(*node, status)).map(|(node, _)| node)
+        self.all(name, view.gossip)
+            .filter(|(_, status)| status.phase == AgentPhase::Arriving)
+            .map(|(node, _)| node)
+            .find(|node| view.membership.is_present(*node))
     }
 }
 
-/// Returns `true` if a forwarding record has not expired, and its present target has not yet
-/// published the records that contain the agent.
-fn is_under_way((record, received_at): (ForwardingRecord, Instant), view: LocalView<'_>) -> bool {
-    let ForwardingRecord { to, version: awaited_version } = record;
-    view.now.at.since(received_at) < ForwardingRecord::LIFETIME
-        && view.membership.is_present(to)
-        && view.gossip.agent_records_version(to) < Some(awaited_version)
+impl Forwarding {
+    /// Whether the record has not expired, and its target is present but has not yet published the
+    /// records that contain the agent.
+    fn is_under_way(&self, view: LocalView<'_>) -> bool {
+        let ForwardingRecord { to, version: awaited_version } = self.record;
+        view.now.at.since(self.received_at) < ForwardingRecord::LIFETIME
+            && view.membership.is_present(to)
+            && view.gossip.agent_records_version(to) < Some(awaited_version)
+    }
 }
 
 /// Returns the status of an agent, as reported by `node`.
@@ -159,8 +176,10 @@ pub fn status_of<'a>(
     node: NodeId,
     name: &Name,
 ) -> Option<&'a AgentStatus> {
-    let value = gossip.record_of(node, &NodeRecordKey::Agent(name.clone()))?;
-    if let NodeRecord::Agent(status) = value { Some(status) } else { None }
+    match gossip.record_of(node, &NodeRecordKey::Agent(name.clone()))? {
+        NodeRecord::Agent(status) => Some(status),
+        _ => None,
+    }
 }
 
 /// Ranks nodes that report the same agent: a moving agent counts at its source until it runs at its

@@ -1,4 +1,7 @@
 //! Agent instance on this node.
+//!
+//! Supervision keeps one `HostedAgent` for each agent placed here, across restarts of its program.
+//! Only the status is published to the other members; the remaining fields are local.
 
 use std::{sync::Arc, time::Duration};
 
@@ -17,7 +20,8 @@ pub struct HostedAgent {
     /// Reason for a new instance on this node after the current instance has stopped.
     pub restart_reason: Option<PlacementReason>,
     pub migration: MigrationStage,
-    /// Time since which the latest instance runs, with all its services; `None` before the first run.
+    /// Time since which the latest instance runs with all its services; `None` before its first
+    /// run.
     pub running_since: Option<Instant>,
     pub successor: Option<Successor>,
     /// Number of crashes on this node since the agent last recovered.
@@ -54,7 +58,7 @@ impl HostedAgent {
     }
 }
 
-/// Instance of another version that runs beside that of an agent, and gets no requests yet.
+/// Instance of a new version that an update runs beside the current one. It gets no requests yet.
 #[derive(Clone, Debug)]
 pub struct Successor {
     pub spec: Arc<AgentSpec>,
@@ -65,11 +69,11 @@ pub struct Successor {
 /// Stage of a [`Successor`].
 #[derive(Clone, Debug)]
 pub enum SuccessorStage {
-    /// The host starts the instance.
+    /// The runner is starting the instance.
     Starting,
     /// The instance has run since this time.
     Running(Instant),
-    /// The instance has ended without a request.
+    /// The instance has exited on its own.
     Ended(AgentExit),
 }
 

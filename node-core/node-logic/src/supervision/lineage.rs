@@ -1,5 +1,15 @@
 //! Lineage of an agent's data across the members: the snapshot with which the agent continues, and
 //! the preconditions of a start.
+//!
+//! The lineage is the ancestry of all snapshots of an agent's data folder. Every member derives it
+//! from the published records, to decide where the agent may start without losing data. The labels
+//! D1 to D7 refer to the invariants in `data_folders`.
+//!
+//! - A *data set* is the data of one agent from its creation on. An earlier agent of the same name
+//!   had another data set.
+//! - A *tip* is a snapshot without a descendant. The *head* is the tip that the agent continues
+//!   from, and the other tips of the data set are *conflicts*.
+//! - The *holder* is the node that used the folder last. Each new holder has a higher *term*.
 
 mod originals;
 
@@ -25,11 +35,11 @@ pub struct Lineage<'a> {
     view: LocalView<'a>,
     /// Data set of the agent; `None` if no agent of this name has a data folder.
     set: Option<DataSetId>,
-    /// Records of the members, also the last ones of absent members.
+    /// Records of the members, including the last known records of absent members.
     records: Vec<(NodeId, &'a DataRecord)>,
     discarded: &'a [Discarded],
     holder: Option<&'a Holder>,
-    /// Snapshots on present members from which no other one descends, of all data sets.
+    /// Tips on present members, of all data sets.
     tips: Vec<&'a DataSnapshot>,
     head: Option<&'a DataSnapshot>,
     /// Node that is ready to replace the files.
@@ -60,39 +70,56 @@ impl<'a> Lineage<'a> {
         let desired =
             desired_state(view.gossip, name).filter(|desired| desired.spec.data.is_some());
         let set = desired.as_ref().map(|desired| desired.intent.data_set);
-        let record = |(node, _)| Some((node, data_record(view.gossip, node, name)?));
-        let records: Vec<(NodeId, &DataRecord)> = view.roster.iter().filter_map(record).collect();
-        let holder = records
-            .iter()
-            .flat_map(|(_, record)| {
-                record.holder.iter().chain(record.folder.iter().map(|folder| &folder.holder))
-            })
-            .filter(|holder| Some(holder.set) == set)
-            .reduce(|latest, holder| if holder.supersedes(latest) { holder } else { latest });
-        let discarded = discarded(view.gossip, name);
+
+        let mut records = Vec::new();
+        for (node, _) in view.roster.iter() {
+            if let Some(record) = data_record(view.gossip, node, name) {
+                records.push((node, record));
+            }
+        }
+
+        let holder = latest_holder(&records, set);
+        let origin = match &desired {
+            Some(desired) if holder.is_none() => origin(desired, view),
+            _ => None,
+        };
+
         let mut lineage = Self {
             view,
             set,
             records,
-            discarded,
+            discarded: discarded(view.gossip, name),
             holder,
             tips: Vec::new(),
             head: None,
             replacing: None,
             original_node: desired.as_ref().and_then(|desired| desired.spec.home_of_data()),
-            origin: desired.filter(|_| holder.is_none()).and_then(|desired| origin(&desired, view)),
+            origin,
         };
+
+        // Each of these fields is derived from the ones before it.
         lineage.tips = lineage.maximal_tips();
-        let current_tips =
-            lineage.tips.iter().copied().filter(|tip| lineage.is_current(&tip.version));
-        // Precedence is not transitive, so a side that was set aside must not displace a third one.
-        let is_overruled =
-            |tip: &DataSnapshot| lineage.tips.iter().any(|other| other.overrules(tip));
-        lineage.head = current_tips
-            .filter(|tip| !is_overruled(tip))
-            .reduce(|head, tip| if tip.prevails_over(head) { tip } else { head });
+        lineage.head = lineage.choose_head();
         lineage.replacing = replacing_node(name, &lineage, view);
         lineage
+    }
+
+    /// Returns the tip of the agent's data set that prevails over the others.
+    fn choose_head(&self) -> Option<&'a DataSnapshot> {
+        let mut head: Option<&'a DataSnapshot> = None;
+        for &tip in &self.tips {
+            if !self.is_current(&tip.version) {
+                continue;
+            }
+
+            // Precedence is not transitive, so a tip that was set aside must not displace a third.
+            let is_overruled = self.tips.iter().any(|other| other.overrules(tip));
+            if !is_overruled && head.is_none_or(|head| tip.prevails_over(head)) {
+                head = Some(tip);
+            }
+        }
+
+        head
     }
 
     /// Returns the tips in an order that is the same on every node.
@@ -101,10 +128,12 @@ impl<'a> Lineage<'a> {
         for tip in self.present().flat_map(|(_, record)| &record.tips) {
             let is_covered = tips.iter().any(|listed_tip| listed_tip.includes(tip));
             if !is_covered && !self.is_discarded(&tip.version) {
+                // The tip of one member may be an ancestor of the tip of another.
                 tips.retain(|listed_tip| !tip.version.descends_from(&listed_tip.version));
                 tips.push(tip);
             }
         }
+
         tips.sort_by_key(|tip| (tip.term, tip.node, tip.change.writer));
         tips
     }
@@ -130,11 +159,14 @@ impl<'a> Lineage<'a> {
     /// Returns the version of the head, or the empty one; `None` for an agent without data.
     #[must_use]
     pub fn head_version(&self) -> Option<Version> {
-        self.head.map(|head| head.version.clone()).or(self.set.map(Version::empty))
+        match self.head {
+            Some(head) => Some(head.version.clone()),
+            None => self.set.map(Version::empty),
+        }
     }
 
-    /// Excludes a candidate whose system differs from that of the head, unless `spec` lists its
-    /// systems. Names, modes and formats of files differ between systems.
+    /// Excludes a candidate whose operating system is not the one that wrote the head, unless
+    /// `spec` lists its systems. Names, modes and formats of files differ between systems.
     #[must_use]
     pub fn system_exclusion(
         &self,
@@ -142,15 +174,26 @@ impl<'a> Lineage<'a> {
         candidate: &PlacementCandidate<'_>,
     ) -> Option<Exclusion> {
         // A start that failed leaves an empty folder, which must not bind the agent.
-        let os = self.head.filter(|head| head.files.count > 0)?.os.as_ref()?;
-        let is_excluded = spec.placement.os.is_empty() && candidate.summary?.os != *os;
-        is_excluded.then(|| Exclusion::DataSystem(os.clone()))
+        let head = self.head?;
+        if head.files.count == 0 {
+            return None;
+        }
+
+        let data_os = head.os.as_ref()?;
+        let lists_systems = !spec.placement.os.is_empty();
+        if lists_systems || candidate.summary?.os == *data_os {
+            return None;
+        }
+
+        Some(Exclusion::DataSystem(data_os.clone()))
     }
 
     /// Returns the snapshots with changes that the head lacks.
     pub fn conflicts(&self) -> impl Iterator<Item = &'a DataSnapshot> {
-        let other_tips = self.tips.iter().copied().filter(|tip| Some(*tip) != self.head);
-        other_tips.filter(|tip| self.is_current(&tip.version))
+        self.tips
+            .iter()
+            .copied()
+            .filter(|tip| Some(*tip) != self.head && self.is_current(&tip.version))
     }
 
     /// Returns the last snapshots of other data sets under this name.
@@ -178,7 +221,7 @@ impl<'a> Lineage<'a> {
         self.records.iter().copied().filter(|(node, _)| self.view.membership.is_present(*node))
     }
 
-    /// Returns the patterns of the excluded files that members have set aside, also absent ones.
+    /// Returns the patterns of the excluded files that any member, present or not, has set aside.
     pub(crate) fn stashed(&self) -> impl Iterator<Item = &'a String> {
         self.records.iter().flat_map(|&(_, record)| &record.stashed)
     }
@@ -191,29 +234,42 @@ impl<'a> Lineage<'a> {
 
     /// Returns the members, present or not, that store a version or a descendant of it.
     pub fn members_with(&self, version: &Version) -> impl Iterator<Item = NodeId> {
-        let stores_version = |record: &DataRecord| {
-            let mut tips = record.tips.iter().map(|tip| &tip.version);
-            tips.any(|tip| tip.descends_from(version) && !self.is_discarded(tip))
-        };
-        self.records.iter().filter(move |(_, record)| stores_version(record)).map(|(node, _)| *node)
+        self.records
+            .iter()
+            .filter(move |(_, record)| self.stores_version(record, version))
+            .map(|(node, _)| *node)
+    }
+
+    /// Whether `record` has a tip that contains `version` and was not discarded.
+    fn stores_version(&self, record: &DataRecord, version: &Version) -> bool {
+        record
+            .tips
+            .iter()
+            .any(|tip| tip.version.descends_from(version) && !self.is_discarded(&tip.version))
     }
 
     /// Like [`Self::members_with`], without the members whose copy is damaged.
     pub(crate) fn intact_copies(&self, version: &Version) -> impl Iterator<Item = NodeId> {
         self.members_with(version).filter(|node| {
-            let mut tips = self.record(*node).into_iter().flat_map(DataRecord::intact_tips);
-            tips.any(|tip| tip.version.descends_from(version))
+            let Some(record) = self.record(*node) else { return false };
+            record.intact_tips().any(|tip| tip.version.descends_from(version))
         })
     }
 
     /// Returns a present member with a damaged copy of the head or of a conflict.
     pub(crate) fn damaged_member(&self) -> Option<NodeId> {
-        let is_damaged = |record: &DataRecord| {
+        for (node, record) in self.present() {
+            if record.damaged.is_empty() {
+                continue;
+            }
+
             let mut tips = self.head.into_iter().chain(self.conflicts());
-            !record.damaged.is_empty()
-                && tips.any(|tip| record.damaged.contains(&tip.files.content))
-        };
-        self.present().find(|(_, record)| is_damaged(record)).map(|(node, _)| node)
+            if tips.any(|tip| record.damaged.contains(&tip.files.content)) {
+                return Some(node);
+            }
+        }
+
+        None
     }
 
     /// Returns the present members that store a version or a descendant of it.
@@ -225,16 +281,25 @@ impl<'a> Lineage<'a> {
     /// Returns the latest version on a present member that contains `ancestor`.
     #[must_use]
     pub fn latest_from(&self, ancestor: &Version) -> Option<Version> {
-        let sides = self.conflicts().filter(|side| side.precedence.edits.is_none());
-        let tips = self.head.into_iter().chain(sides);
-        let descendant = tips.map(|tip| &tip.version).find(|tip| tip.descends_from(ancestor));
-        descendant.or(ancestor.is_empty().then_some(ancestor)).cloned()
+        // Edits to original folders wait for a person (D7), so they are no continuation.
+        let conflicts = self.conflicts().filter(|tip| tip.precedence.edits.is_none());
+        for tip in self.head.into_iter().chain(conflicts) {
+            if tip.version.descends_from(ancestor) {
+                return Some(tip.version.clone());
+            }
+        }
+
+        // An empty folder needs no snapshot, so every member has it.
+        if ancestor.is_empty() { Some(ancestor.clone()) } else { None }
     }
 
     /// Returns the precondition of a start (D1, D2).
     #[must_use]
     pub fn gate(&self) -> DataGate {
-        self.replacing.map_or_else(|| self.holder_gate(), DataGate::Closing)
+        match self.replacing {
+            Some(node) => DataGate::Closing(node),
+            None => self.holder_gate(),
+        }
     }
 
     /// Returns `true` while no instance may run, because a node is ready to replace the files.
@@ -244,33 +309,51 @@ impl<'a> Lineage<'a> {
 
     /// Returns the precondition of a new snapshot after the head.
     pub(crate) fn holder_gate(&self) -> DataGate {
-        let is_open = |record: &DataRecord| {
-            record
-                .folder
-                .as_ref()
-                .is_some_and(|folder| folder.is_open() && self.is_current(&folder.version))
-        };
-        let closing_member =
-            self.present().find(|(_, record)| is_open(record) && record.failure.is_none());
-        if let Some((node, _)) = closing_member {
-            return DataGate::Closing(node);
+        // An open folder may have changes that are in no snapshot yet (D2).
+        for (node, record) in self.present() {
+            if self.has_open_folder(record) && record.failure.is_none() {
+                return DataGate::Closing(node);
+            }
         }
-        let Some(latest_holder @ Holder { node, state, .. }) = self.holder else {
+
+        let Some(holder) = self.holder else {
             return self.origin.map_or(DataGate::Open, DataGate::Awaits);
         };
-        let LocalView { roster, membership, .. } = self.view;
-        let is_member = roster.role(*node).is_some();
-        if is_member && membership.is_present(*node) {
-            // After a split, another member may report the holder before its own record arrives.
-            let is_up_to_date =
-                |record: &&DataRecord| record.holder.as_ref() == Some(latest_holder);
-            return match self.record(*node).filter(is_up_to_date) {
-                None => DataGate::Closing(*node),
-                Some(record) if is_open(record) => DataGate::Only(*node),
-                Some(_) => DataGate::Open,
+        let node = holder.node;
+
+        let is_present =
+            self.view.roster.role(node).is_some() && self.view.membership.is_present(node);
+        if !is_present {
+            return if self.may_continue_without(holder) {
+                DataGate::Open
+            } else {
+                DataGate::Awaits(node)
             };
         }
-        let may_continue = match state {
+
+        // After a split, another member may report the holder before its own record arrives.
+        let Some(record) = self.record(node) else { return DataGate::Closing(node) };
+        if record.holder.as_ref() != Some(holder) {
+            return DataGate::Closing(node);
+        }
+
+        // If the folder is still open at this point, its snapshot has failed.
+        if self.has_open_folder(record) { DataGate::Only(node) } else { DataGate::Open }
+    }
+
+    /// Whether `record` shows an open folder of the agent's data set.
+    fn has_open_folder(&self, record: &DataRecord) -> bool {
+        let Some(folder) = &record.folder else { return false };
+        folder.is_open() && self.is_current(&folder.version)
+    }
+
+    /// Whether the present members have data from which the agent may continue, although `holder`
+    /// is absent (D1).
+    fn may_continue_without(&self, holder: &Holder) -> bool {
+        let LocalView { roster, membership, .. } = self.view;
+        let is_member = roster.role(holder.node).is_some();
+
+        match &holder.state {
             HolderState::Released(last) => self.latest_from(last).is_some(),
             // A later snapshot shows that the holder has run again since it was declared lost.
             HolderState::Lost(last) => self.latest_from(last).as_ref() == Some(last),
@@ -281,8 +364,7 @@ impl<'a> Lineage<'a> {
                 let all_present = roster.iter().all(|(member, _)| membership.is_present(member));
                 !is_member && all_present && self.written_head().is_some()
             }
-        };
-        if may_continue { DataGate::Open } else { DataGate::Awaits(*node) }
+        }
     }
 
     /// Returns the data for a start from the head, regardless of the gate; `None` for an agent
@@ -296,7 +378,8 @@ impl<'a> Lineage<'a> {
     #[must_use]
     pub fn start_on(&self, me: NodeId) -> Option<DataStart> {
         match self.gate() {
-            DataGate::Open => self.start().filter(|_| self.originals_exclusion(me).is_none()),
+            DataGate::Open if self.originals_exclusion(me).is_some() => None,
+            DataGate::Open => self.start(),
             DataGate::Only(node) if node == me => {
                 let record = self.record(me)?;
                 let version = &record.folder.as_ref()?.version;
@@ -310,24 +393,32 @@ impl<'a> Lineage<'a> {
     /// predecessor; `None` if the folder has to be closed first.
     pub(crate) fn continuation_on(&self, me: NodeId) -> Option<DataStart> {
         let record = self.record(me)?;
-        let folder = record.folder.as_ref().filter(|folder| folder.is_open())?;
-        if self.is_being_replaced() || self.is_displaced(me) || self.holder?.node != me {
+        let folder = record.folder.as_ref()?;
+        let holds_open_folder = folder.is_open() && self.holder?.node == me;
+        if !holds_open_folder || self.is_being_replaced() || self.is_displaced(me) {
             return None;
         }
+
         self.start_from(record.tips.iter().find(|tip| tip.version == folder.version))
     }
 
+    /// Describes a start from `snapshot`, or from an empty folder; `None` for an agent without
+    /// data.
     fn start_from(&self, snapshot: Option<&DataSnapshot>) -> Option<DataStart> {
+        let set = self.set?;
+        let sources = match snapshot {
+            Some(snapshot) => self.sources(&snapshot.version),
+            None => Vec::new(),
+        };
+        let conflicts =
+            self.conflicts().filter(|tip| Some(*tip) != snapshot).map(|tip| tip.change).collect();
+
         Some(DataStart {
             snapshot: snapshot.cloned(),
-            sources: snapshot.map(|snapshot| self.sources(&snapshot.version)).unwrap_or_default(),
+            sources,
             predecessor: self.holder.cloned(),
-            conflicts: self
-                .conflicts()
-                .filter(|tip| Some(*tip) != snapshot)
-                .map(|tip| tip.change)
-                .collect(),
-            ..DataStart::empty(self.set?)
+            conflicts,
+            ..DataStart::empty(set)
         })
     }
 
@@ -337,7 +428,9 @@ impl<'a> Lineage<'a> {
     pub fn home(&self) -> Option<NodeId> {
         let holder = self.holder?;
         let (node, record) = self.present().find(|(node, _)| *node == holder.node)?;
-        (record.folder.as_ref()?.holder.term == holder.term).then_some(node)
+        let folder = record.folder.as_ref()?;
+
+        if folder.holder.term == holder.term { Some(node) } else { None }
     }
 
     /// Returns `true` if the instance that runs on `me` has to stop, because it has a successor or
@@ -347,15 +440,39 @@ impl<'a> Lineage<'a> {
     #[must_use]
     pub fn is_displaced(&self, me: NodeId) -> bool {
         let Some(record) = self.record(me) else { return false };
-        let Some(folder) = record.folder.as_ref().filter(|folder| folder.is_open()) else {
+        let Some(folder) = &record.folder else { return false };
+        if !folder.is_open() {
             return false;
-        };
+        }
+
+        let is_other_data_set = !self.is_current(&folder.version);
+        let has_successor = self.holder.is_some_and(|holder| holder.term > folder.holder.term);
         let is_outranked =
             self.head.is_some_and(|head| !folder.version.descends_from(&head.version));
-        !self.is_current(&folder.version)
-            || self.holder.is_some_and(|holder| holder.term > folder.holder.term)
-            || is_outranked && record.failure.is_none()
+        let can_take_snapshot = record.failure.is_none();
+
+        is_other_data_set || has_successor || (is_outranked && can_take_snapshot)
     }
+}
+
+/// Returns the latest holder of the data set `set` that any of the records names.
+fn latest_holder<'a>(
+    records: &[(NodeId, &'a DataRecord)],
+    set: Option<DataSetId>,
+) -> Option<&'a Holder> {
+    let set = set?;
+
+    let mut latest: Option<&'a Holder> = None;
+    for &(_, record) in records {
+        let folder_holder = record.folder.as_ref().map(|folder| &folder.holder);
+        for holder in record.holder.iter().chain(folder_holder) {
+            if holder.set == set && latest.is_none_or(|latest| holder.supersedes(latest)) {
+                latest = Some(holder);
+            }
+        }
+    }
+
+    latest
 }
 
 /// Returns the member that gave an agent its first files. Its record may arrive after the agent.
@@ -365,11 +482,16 @@ fn origin(desired: &DesiredState<'_>, view: LocalView<'_>) -> Option<NodeId> {
         return None;
     }
 
-    // Replicas that were added later have no first files.
     let versions = versions_of(view.gossip, &desired.spec.name);
-    let first = versions.first().filter(|first| {
-        first.number == 1 && first.spec.instances().any(|instance| instance == desired.name)
-    })?;
+    let first = versions.first()?;
+
+    // Replicas that were added later have no first files.
+    let existed_at_first =
+        first.number == 1 && first.spec.instances().any(|instance| instance == desired.name);
+    if !existed_at_first {
+        return None;
+    }
+
     Some(first.written.node)
 }
 
@@ -380,14 +502,16 @@ pub fn data_record<'a>(
     node: NodeId,
     name: &Name,
 ) -> Option<&'a DataRecord> {
-    let value = gossip.record_of(node, &NodeRecordKey::Data(name.clone()))?;
-    if let NodeRecord::Data(record) = value { Some(record) } else { None }
+    match gossip.record_of(node, &NodeRecordKey::Data(name.clone()))? {
+        NodeRecord::Data(record) => Some(record),
+        _ => None,
+    }
 }
 
 /// Returns the snapshots of an agent that people have discarded, oldest first.
 pub(crate) fn discarded<'a>(gossip: &'a GossipState, name: &Name) -> &'a [Discarded] {
     match gossip.shared().get(&SharedKey::Discarded(name.clone())) {
         Some(SharedValue::Discarded(discarded)) => discarded,
-        Some(_) | None => &[],
+        _ => &[],
     }
 }

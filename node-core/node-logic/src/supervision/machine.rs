@@ -1,4 +1,9 @@
 //! State machine of supervision: reconciles the actual with the desired state.
+//!
+//! Most events only mark the affected agents as dirty. `reconcile` then makes one decision for each
+//! dirty agent and carries it out, by writing effects to the outbox. An agent that cannot start yet
+//! waits until a relevant change or the next periodic sweep marks it again. The labels S1 to S17
+//! refer to the invariants in `supervision`.
 
 mod changes;
 mod instances;
@@ -69,15 +74,15 @@ impl<'a> LocalView<'a> {
         self.gossip.shared().get(&SharedKey::Portable(node)) == Some(&SharedValue::Portable)
     }
 
-    /// Returns `true` if this node is probably cut off. The silence of portable computers suggests
-    /// that only if this node has lost its witness too.
+    /// Returns `true` if this node is probably cut off. The silence of portable computers counts as
+    /// evidence only if this node has also lost its witness, the router or link that it watches.
     #[must_use]
     pub fn is_isolated(self) -> bool {
         let is_offline = self.membership.has_lost_witness(self.now);
-        let members = self.roster.iter().map(|(node, _)| node);
-        self.membership.is_isolated(members.filter(|node| {
+        let relevant_members = self.roster.iter().map(|(node, _)| node).filter(|node| {
             is_offline || self.membership.is_present(*node) || !self.is_portable(*node)
-        }))
+        });
+        self.membership.is_isolated(relevant_members)
     }
 }
 
@@ -115,11 +120,14 @@ pub struct Supervision {
     finishing: BTreeMap<Name, Instant>,
     /// Instances that an update has set aside, until their end.
     retired: BTreeMap<(Name, Epoch), successors::RetiredInstance>,
+    /// Second instances of services whose nodes are suspect (S14).
     spares: Spares,
     stacks: LocalStacks,
+    /// Time of the next sweep.
     sweep_at: Instant,
     /// `true` while this node synchronizes after a resume from sleep: nothing starts meanwhile.
     is_resuming: bool,
+    /// `true` once this node has begun to shut down; it starts no further agents.
     leaving: bool,
 }
 
@@ -148,7 +156,7 @@ impl Supervision {
             agent_leases: AgentLeases::default(),
             ended_agents: BTreeMap::new(),
             start_failures: BTreeMap::new(),
-            settles_at: (!alone).then(|| now.at + SETTLE_TIMEOUT),
+            settles_at: if alone { None } else { Some(now.at + SETTLE_TIMEOUT) },
             waiting_since: now.at,
             synced: BTreeSet::new(),
             restart_timers: BTreeSet::new(),
@@ -195,33 +203,36 @@ impl Supervision {
     /// state.
     #[must_use]
     pub fn is_restart_requested(&self, name: &Name, epoch: Epoch) -> bool {
-        let hosted = self.hosted.get(name).filter(|hosted| hosted.status.epoch == epoch);
-        hosted.is_some_and(|hosted| hosted.restart_reason == Some(PlacementReason::Requested))
+        let Some(hosted) = self.hosted.get(name) else { return false };
+        hosted.status.epoch == epoch && hosted.restart_reason == Some(PlacementReason::Requested)
     }
 
     /// Returns every member as a candidate for agents.
     #[must_use]
     pub fn candidates<'a>(&self, view: LocalView<'a>) -> Vec<PlacementCandidate<'a>> {
-        let candidate = |(node, role)| {
-            let is_local = node == self.me;
-            PlacementCandidate {
+        let mut candidates = Vec::new();
+        for (node, role) in view.roster.iter() {
+            let agents = if node == self.me {
+                saturating_u32(self.hosted.len())
+            } else {
+                self.holders.count(node)
+            };
+
+            candidates.push(PlacementCandidate {
                 node,
                 role,
                 reachability: reachability(view, node),
                 cordoned: is_cordoned(view.gossip, node) || is_leaving(view, node),
-                agents: if is_local {
-                    saturating_u32(self.hosted.len())
-                } else {
-                    self.holders.count(node)
-                },
+                agents,
                 summary: summary_of(view.gossip, node),
                 name: name_of(view.gossip, node),
                 secrets: view.secret_rights(),
                 unmet: unmet_of(view.gossip, node),
                 is_retried: false,
-            }
-        };
-        view.roster.iter().map(candidate).collect()
+            });
+        }
+
+        candidates
     }
 
     /// Returns the inputs of decisions about agents.
@@ -265,6 +276,7 @@ impl Supervision {
         out: &mut Outbox,
     ) {
         match event {
+            // Changes of the replicated state.
             InternalEvent::RecordChanged(origin, key) => self.on_record(*origin, key, view, out),
             InternalEvent::SharedChanged(SharedKey::Scheduling(_) | SharedKey::Freeze) => {
                 self.dirty.append(&mut self.waiting);
@@ -296,6 +308,8 @@ impl Supervision {
             ) => {
                 self.dirty.insert(name.clone());
             }
+
+            // Changes in what this node knows about the members.
             InternalEvent::LivenessChanged(node, liveness) => {
                 self.partition.record_liveness(*node, *liveness, view);
                 self.on_liveness_change(now, *node, view);
@@ -304,6 +318,7 @@ impl Supervision {
             InternalEvent::Stalled => self.suspend_placements(now),
             InternalEvent::Resumed => {
                 self.is_resuming = true;
+                // Leases may have run out during the sleep, while the clock stood still.
                 self.agent_leases.invalidate();
                 self.stop_expiring_agents(now, out);
             }
@@ -311,6 +326,8 @@ impl Supervision {
                 self.is_resuming = false;
                 self.schedule_all_evaluations(view.gossip);
             }
+
+            // Instances that lose their name or move between nodes.
             InternalEvent::ClaimLost { name, epoch, .. }
             | InternalEvent::ArrivalCancelled(name, epoch) => {
                 self.on_claim_lost(now, name, *epoch, out);
@@ -332,6 +349,7 @@ impl Supervision {
         if view.membership.is_present(node) {
             self.holders.end_return(node);
         }
+
         if self.settles_at.is_some() {
             self.synced.insert(node);
             self.settle_if_synced(view);
@@ -344,6 +362,7 @@ impl Supervision {
             self.schedule_related_evaluations(name, view.gossip);
             self.dirty.insert(name.clone());
         }
+
         self.on_partition_change(now, view);
         if self.settles_at.is_some() {
             self.settle_if_synced(view);
@@ -353,8 +372,11 @@ impl Supervision {
     /// Marks the agents for evaluation whose right to a secret may have changed.
     fn on_readers_change(&mut self) {
         self.dirty.append(&mut self.waiting);
-        let users = self.hosted.iter().filter(|(_, hosted)| !hosted.spec.secrets.is_empty());
-        self.dirty.extend(users.map(|(name, _)| name.clone()));
+        for (name, hosted) in &self.hosted {
+            if !hosted.spec.secrets.is_empty() {
+                self.dirty.insert(name.clone());
+            }
+        }
     }
 
     /// Evaluates changed agents, and restarts agents whose back-off has ended.
@@ -363,44 +385,64 @@ impl Supervision {
             self.on_settle_timeout(view);
         }
         if self.sweep_at <= now.at {
-            self.sweep_at = now.at + Self::SWEEP_INTERVAL;
-            self.holders.sweep(view);
-            self.forget_old_exits(now, out);
-            for hosted in self.hosted.values() {
-                proven_host::record(self.me, hosted, view, out);
-            }
-            self.offer_retries(view, out);
-            self.update_leases(view, out);
-            self.dirty.append(&mut self.waiting);
+            self.sweep(now, view, out);
         }
+
         self.stop_expiring_agents(now, out);
         self.stop_retired_instances(now, out);
-        let expired_services = self.finishing.extract_if(.., |_, until| *until <= now.at);
-        for (name, _) in expired_services.collect::<Vec<_>>() {
+        let finished_services: Vec<_> =
+            self.finishing.extract_if(.., |_, until| *until <= now.at).collect();
+        for (name, _) in finished_services {
             self.on_finished(now, &name, view, out);
         }
-        while let Some((at, _)) = self.restart_timers.first()
-            && *at <= now.at
-            && self.is_settled()
-        {
+
+        while self.next_restart().is_some_and(|at| at <= now.at) {
             if let Some((_, name)) = self.restart_timers.pop_first() {
                 self.on_restart_due(now, &name, out);
             }
         }
+
         self.reconcile(now, view, out);
         self.update_spares(view, out);
+    }
+
+    /// Does the periodic work, and marks the waiting agents for another evaluation.
+    fn sweep(&mut self, now: Now, view: LocalView<'_>, out: &mut Outbox) {
+        self.sweep_at = now.at + Self::SWEEP_INTERVAL;
+
+        self.holders.sweep(view);
+        self.forget_old_exits(now, out);
+        for hosted in self.hosted.values() {
+            proven_host::record(self.me, hosted, view, out);
+        }
+        self.offer_retries(view, out);
+        self.update_leases(view, out);
+
+        self.dirty.append(&mut self.waiting);
+    }
+
+    /// Returns the time of the next restart. Nothing restarts before this node has settled (S3).
+    fn next_restart(&self) -> Option<Instant> {
+        if !self.is_settled() {
+            return None;
+        }
+
+        self.restart_timers.first().map(|(at, _)| *at)
     }
 
     /// Returns the due time of [`Self::on_timeout`].
     #[must_use]
     pub fn next_timeout(&self, now: Now) -> Instant {
-        let lease_expiry = self.agent_leases.next_expiry(now.at);
-        let restart = self.restart_timers.first().map(|(at, _)| *at).filter(|_| self.is_settled());
-        let deadlines = restart.into_iter().chain(lease_expiry).chain(self.settles_at);
-        let deadlines = deadlines.chain(self.retired.values().filter_map(|former| former.stops_at));
-        deadlines
-            .chain(self.finishing.values().copied())
-            .fold(self.sweep_at + TIMER_SLACK, Instant::min)
+        let next_sweep = self.sweep_at + TIMER_SLACK;
+        let deadlines = [
+            self.next_restart(),
+            self.agent_leases.next_expiry(now.at),
+            self.settles_at,
+            self.retired.values().filter_map(|instance| instance.stops_at).min(),
+            self.finishing.values().copied().min(),
+        ];
+
+        deadlines.into_iter().flatten().fold(next_sweep, Instant::min)
     }
 
     /// Reconciles every changed agent on this node with its desired state.
@@ -408,27 +450,35 @@ impl Supervision {
         if self.leaving || self.dirty.is_empty() {
             return;
         }
+
         let mut candidates = self.candidates(view);
         let own_index = candidates.iter().position(|candidate| candidate.node == self.me);
         let may_place = self.may_place(view);
+
         for name in std::mem::take(&mut self.dirty) {
-            let inputs = self.decision_inputs(view, &candidates);
+            // A node that has just offered to retry a failed start waits for competing offers.
             let is_announcing =
                 self.start_failures.get(&name).is_some_and(FailedStart::is_announced);
+            let inputs = self.decision_inputs(view, &candidates);
             let decision =
                 inputs.decide(&name, self.hosted.get(&name), may_place && !is_announcing);
             self.execute(now, &name, decision, view.gossip, out);
+
+            // An unused lease would keep every other node from running the agent.
             if self.agent_leases.was_granted(&name) && !self.hosted.contains_key(&name) {
                 self.release(&name, out);
             }
+
             // The next decision must see the agents that this loop has started or removed.
             if let Some(own_candidate) = own_index.and_then(|index| candidates.get_mut(index)) {
                 own_candidate.agents = saturating_u32(self.hosted.len());
             }
         }
+
         self.tcp_ports.update(self.me, &self.hosted, &self.holders, view, out);
     }
 
+    /// Carries out a decision about the agent `name`.
     fn execute(
         &mut self,
         now: Now,
@@ -445,10 +495,8 @@ impl Supervision {
             Decision::Stop => self.stop(now, name, None, out),
             Decision::GiveUp(fault) => self.give_up(now, name, fault, out),
             Decision::Restart => {
-                let Some(grace) = self.hosted.get(name).map(|hosted| hosted.spec.stop_grace())
-                else {
-                    return;
-                };
+                let Some(hosted) = self.hosted.get(name) else { return };
+                let grace = hosted.spec.stop_grace();
                 self.end_instance(now, name, Some(PlacementReason::Relation), grace, out);
             }
             Decision::Renew(replacement) => self.stop(now, name, replacement, out),
@@ -470,6 +518,7 @@ impl Supervision {
             Decision::Assign { nodes, generation } => {
                 let index = usize::try_from(out.random_below(nodes.len() as u64)).unwrap_or(0);
                 let Some(node) = nodes.get(index).copied() else { return };
+
                 self.assignments.assign(name, node);
                 let value = SharedValue::Assignment(Arc::new(AgentAssignment { node, generation }));
                 out.write_shared(SharedKey::Assignment(name.clone()), value);
@@ -486,8 +535,10 @@ impl Supervision {
 /// Returns the published summary of a node.
 #[must_use]
 pub fn summary_of(gossip: &GossipState, node: NodeId) -> Option<&NodeSummary> {
-    let value = gossip.record_of(node, &NodeRecordKey::Summary)?;
-    if let NodeRecord::Summary(summary) = value { Some(summary) } else { None }
+    match gossip.record_of(node, &NodeRecordKey::Summary)? {
+        NodeRecord::Summary(summary) => Some(summary),
+        _ => None,
+    }
 }
 
 /// Returns the last known name of a node.
@@ -499,21 +550,23 @@ pub fn name_of(gossip: &GossipState, node: NodeId) -> Option<&str> {
     if let Some(summary) = summary_of(gossip, node) {
         return Some(&summary.name);
     }
-    let value = gossip.shared().get(&SharedKey::NodeName(node))?;
-    if let SharedValue::NodeName(name) = value { Some(name) } else { None }
+
+    match gossip.shared().get(&SharedKey::NodeName(node))? {
+        SharedValue::NodeName(name) => Some(name),
+        _ => None,
+    }
 }
 
 /// Returns the reachability of a member.
 fn reachability(view: LocalView<'_>, node: NodeId) -> MemberReachability {
     let membership = view.membership;
-    if membership.is_present(node) {
-        return if membership.is_resuming(node) {
-            MemberReachability::Resuming
-        } else {
-            MemberReachability::Present
-        };
-    }
-    if membership.state(node) == PeerState::Left {
+    let is_present = membership.is_present(node);
+
+    if is_present && membership.is_resuming(node) {
+        MemberReachability::Resuming
+    } else if is_present {
+        MemberReachability::Present
+    } else if membership.state(node) == PeerState::Left {
         MemberReachability::Left
     } else if membership.is_awaited(view.now, node) {
         MemberReachability::Awaited

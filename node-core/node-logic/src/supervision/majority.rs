@@ -1,4 +1,9 @@
 //! Majority of this node's partition, and the time for which a lost partition may still run agents.
+//!
+//! An agent of class `majority_only` must never run on both sides of a network split (S6). The
+//! minority stops its instance as soon as it notices the split. The majority cannot observe that,
+//! so it waits for a safety margin before it starts the agent. This file tracks the times from
+//! which that margin is measured.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -83,9 +88,11 @@ impl PartitionTracker {
                 }
             }
             Liveness::Absent => {
-                let is_silent =
-                    |peer: &Peer| peer.state == PeerState::Down && peer.refused.is_none();
-                let silent = view.membership.peer(node).is_some_and(is_silent);
+                // A computer that refuses connections shows that the node's process is gone.
+                let silent = view
+                    .membership
+                    .peer(node)
+                    .is_some_and(|peer| peer.state == PeerState::Down && peer.refused.is_none());
                 self.losses.insert(node, MemberLoss { at, silent });
             }
         }
@@ -98,28 +105,42 @@ impl PartitionTracker {
     #[must_use]
     pub fn is_healing(&self, view: LocalView<'_>) -> bool {
         let now = view.now.at;
-        let mut silent_members =
-            self.losses.iter().filter(|(_, loss)| loss.silent).map(|(node, _)| *node);
-        let is_returning = |node| {
-            let has_recent_heartbeat =
-                |peer: &Peer| peer.connected && peer.phi.silence(now) < Self::MAX_RETURN_TIME;
-            view.membership.peer(node).is_some_and(has_recent_heartbeat)
-        };
-        let is_recently_healed =
+        let has_recent_return =
             self.last_return.is_some_and(|at| now.since(at) < Self::MAX_HEAL_TIME);
-        silent_members.any(|node| is_recently_healed || is_returning(node))
+
+        for (node, loss) in &self.losses {
+            if !loss.silent {
+                continue;
+            }
+
+            let is_returning = view.membership.peer(*node).is_some_and(|peer| {
+                peer.connected && peer.phi.silence(now) < Self::MAX_RETURN_TIME
+            });
+            if has_recent_return || is_returning {
+                return true;
+            }
+        }
+
+        false
     }
 
-    /// Records the gain or loss of a majority. `is_spec_change` is `true` if the call follows a change of a
-    /// specification, which may add the first agent that requires a majority.
+    /// Records the gain or loss of a majority. `is_spec_change` is `true` if the call follows a
+    /// change of a specification, which may add the first agent that requires a majority.
     pub fn record_majority(&mut self, now: Now, side: PartitionSide, is_spec_change: bool) {
-        self.majority = match self.majority {
-            _ if !side.is_majority() => MajorityState::Minority,
-            MajorityState::Minority if is_spec_change && side.reachable == side.members => {
-                MajorityState::Whole
-            }
-            MajorityState::Minority => MajorityState::Majority(now.at),
-            state @ (MajorityState::Majority(_) | MajorityState::Whole) => state,
+        if !side.is_majority() {
+            self.majority = MajorityState::Minority;
+            return;
+        }
+
+        // A majority that continues keeps the time at which it was gained.
+        if self.majority != MajorityState::Minority {
+            return;
+        }
+
+        self.majority = if is_spec_change && side.reachable == side.members {
+            MajorityState::Whole
+        } else {
+            MajorityState::Majority(now.at)
         };
     }
 
@@ -143,9 +164,9 @@ impl PartitionTracker {
 /// Partition of the cluster, as seen by one of its nodes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct PartitionSide {
-    /// Reachable ones of `members`.
+    /// Number of the counted members that are reachable.
     pub reachable: usize,
-    /// Members that count.
+    /// Number of members that count toward a majority.
     pub members: usize,
 }
 
@@ -158,16 +179,18 @@ impl PartitionSide {
         view: LocalView<'_>,
     ) -> Self {
         let has_fixed = view.roster.iter().any(|(node, _)| !view.is_portable(node));
+
         let mut side = Self { reachable: 0, members: 0 };
         for (node, reachability) in members {
-            if reachability == MemberReachability::Left || has_fixed && view.is_portable(node) {
+            let is_ignored_portable = has_fixed && view.is_portable(node);
+            if reachability == MemberReachability::Left || is_ignored_portable {
                 continue;
             }
+
             side.members += 1;
-            side.reachable += usize::from(matches!(
-                reachability,
-                MemberReachability::Present | MemberReachability::Resuming
-            ));
+            if matches!(reachability, MemberReachability::Present | MemberReachability::Resuming) {
+                side.reachable += 1;
+            }
         }
 
         // After all fixed computers have left, one of them has to return.
@@ -191,8 +214,9 @@ impl DecisionInputs<'_> {
 
     /// Returns `true` if another member, portable or not, has not left.
     pub(super) fn has_remaining_peer(&self) -> bool {
-        let mut peers = self.candidates.iter().filter(|member| member.node != self.me);
-        peers.any(|member| member.reachability != MemberReachability::Left)
+        self.candidates
+            .iter()
+            .any(|member| member.node != self.me && member.reachability != MemberReachability::Left)
     }
 
     /// Returns the time for which an unreachable member may still run an agent that requires a
@@ -209,11 +233,19 @@ impl DecisionInputs<'_> {
             MajorityState::Majority(since) => Some(since),
             MajorityState::Whole => None,
         };
-        let silent_members = self.candidates.iter().filter(|candidate| self.may_run_on(candidate));
-        let latest_loss = silent_members.map(|member| self.partition.loss_time(member.node)).max();
-        let until = latest_loss.max(majority_since)? + PartitionTracker::margin(spec);
-        let remaining = until.since(now);
-        (!remaining.is_zero()).then_some(remaining)
+        let latest_loss = self
+            .candidates
+            .iter()
+            .filter(|member| self.may_run_on(member))
+            .map(|member| self.partition.loss_time(member.node))
+            .max();
+
+        // The wait runs from the later of the two times; without either, there is no wait.
+        let wait_start = latest_loss.max(majority_since)?;
+        let wait_end = wait_start + PartitionTracker::margin(spec);
+        let remaining = wait_end.since(now);
+
+        if remaining.is_zero() { None } else { Some(remaining) }
     }
 
     /// Returns `true` if a member may run agents unseen: it is unreachable, did not leave, and its
@@ -224,7 +256,11 @@ impl DecisionInputs<'_> {
             .membership
             .peer(candidate.node)
             .is_some_and(|peer| peer.state == PeerState::Down && peer.refused.is_some());
-        matches!(candidate.reachability, MemberReachability::Awaited | MemberReachability::Away)
-            && !is_process_gone
+        let is_unreachable = matches!(
+            candidate.reachability,
+            MemberReachability::Awaited | MemberReachability::Away
+        );
+
+        is_unreachable && !is_process_gone
     }
 }

@@ -1,5 +1,9 @@
-//! Moves without a hand-off: the previous node of an agent that starts here, the cause, and the
-//! downtime. The target of a hand-off learns all three from the source, in `migration`.
+//! Detects moves without a hand-off, and records them as events.
+//!
+//! In a hand-off (see `migration`), the source tells the target where the agent comes from, why it
+//! moves and how long it was down. After a takeover or a restart on another node, nobody does. Each
+//! node therefore remembers where it last saw every agent run, and infers these facts when an agent
+//! starts locally.
 
 use std::collections::BTreeMap;
 
@@ -38,10 +42,11 @@ struct LastRun {
     since: Wall,
     /// Time at which this node saw the instance stop; `None` while it runs, and after a crash.
     ended_at: Option<Instant>,
-    /// `true` if a user has stopped the agent since, so that its next start is no move.
+    /// `true` if a user has stopped the agent since, so that its next start is not a move.
     is_stopped: bool,
 }
 
+/// Move to this node, which becomes an event once the agent runs here.
 #[derive(Clone, Copy, Debug)]
 struct Arrival {
     from: NodeId,
@@ -64,12 +69,15 @@ impl MoveTracker {
             self.arrivals.remove(name);
             return;
         };
+
+        // An agent in the phase `Arriving` comes by a hand-off, which `migration` records.
         if is_new
             && phase != AgentPhase::Arriving
             && let Some(arrival) = self.arrival(me, name, view)
         {
             self.arrivals.insert(name.clone(), arrival);
         }
+
         if phase == AgentPhase::Running
             && let Some(Arrival { from, cause, down_since }) = self.arrivals.remove(name)
         {
@@ -86,42 +94,57 @@ impl MoveTracker {
             self.last_runs.remove(name);
             return;
         }
-        let known_epoch = self.last_runs.get(name).map(|last| last.epoch);
+
         // The record of an absent node stays as it was, so it counts only if it is news.
-        let runs = |(node, status): &(NodeId, &AgentStatus)| {
-            matches!(status.phase, AgentPhase::Running | AgentPhase::Migrating)
-                && (view.membership.is_present(*node) || Some(status.epoch) > known_epoch)
-        };
-        let running = holders.all(name, view.gossip).filter(runs);
+        let known_epoch = self.last_runs.get(name).map(|last| last.epoch);
+        let running = holders.all(name, view.gossip).filter(|(node, status)| {
+            let is_running = matches!(status.phase, AgentPhase::Running | AgentPhase::Migrating);
+            let is_news = Some(status.epoch) > known_epoch;
+            is_running && (view.membership.is_present(*node) || is_news)
+        });
         if let Some((node, status)) = running.max_by_key(|(_, status)| status.epoch) {
             let AgentStatus { epoch, generation, since, .. } = *status;
             let run = LastRun { node, epoch, generation, since, ended_at: None, is_stopped: false };
             self.last_runs.insert(name.clone(), run);
         }
+
         let Some(last) = self.last_runs.get_mut(name) else { return };
         let status = status_of(view.gossip, last.node, name);
-        if status.is_none_or(|status| status.phase == AgentPhase::Stopping) {
-            last.ended_at = last.ended_at.or(Some(view.now.at));
+        let has_ended = status.is_none_or(|status| status.phase == AgentPhase::Stopping);
+        if has_ended && last.ended_at.is_none() {
+            last.ended_at = Some(view.now.at);
         }
-        last.is_stopped |= desired.is_some_and(|desired| !desired.intent.run);
+        if desired.is_some_and(|desired| !desired.intent.run) {
+            last.is_stopped = true;
+        }
     }
 
-    /// Describes the move of an agent that starts here; `None` if the start is no move.
+    /// Describes the move of an agent that starts here; `None` if the start is not a move.
     fn arrival(&self, me: NodeId, name: &Name, view: LocalView<'_>) -> Option<Arrival> {
-        let last = self.last_runs.get(name).filter(|last| last.node != me && !last.is_stopped)?;
+        let last = self.last_runs.get(name)?;
+        if last.node == me || last.is_stopped {
+            return None;
+        }
+
         let desired = desired_state(view.gossip, name)?;
         let loss = view.membership.loss(view.now, last.node);
+
         let (from, cause) = if desired.intent.generation == last.generation {
+            // Nobody has asked for a new instance, so the cause usually lies with the last node.
             let is_preferred = desired.intent.pin == Some(me);
             let fallback = if is_preferred { MoveCause::Return } else { MoveCause::Placement };
             (last.node, departure_cause(last.node, loss, view).unwrap_or(fallback))
         } else if desired.intent.moves > 0 {
+            // A new pin has restarted the agent.
             interruption(me, &desired, last, view)
                 .unwrap_or_else(|| (last.node, pin_cause(me, &desired, last, view)))
         } else {
             // A user restarted or replaced the agent.
             return None;
         };
+
+        // The downtime began when the instance stopped or its node fell silent, whichever came
+        // first.
         let down_since = match loss {
             Some(Loss::Seen { silent_for }) => {
                 let silent_since = view.now.at.ago(silent_for);
@@ -130,43 +153,56 @@ impl MoveTracker {
             Some(Loss::Unseen) => None,
             Some(Loss::Announced) | None => last.ended_at,
         };
+
         Some(Arrival { from, cause, down_since })
     }
 }
 
 /// Returns the reason why `node` runs no agents; `None` if it is present and keeps its agents.
 fn departure_cause(node: NodeId, loss: Option<Loss>, view: LocalView<'_>) -> Option<MoveCause> {
+    if view.roster.role(node).is_none() {
+        return Some(MoveCause::LeftCluster);
+    }
+
     let stated_cause = match view.gossip.record_of(node, &NodeRecordKey::Migration) {
         Some(NodeRecord::Migration(status)) => status.cause,
-        Some(_) | None => None,
+        _ => None,
     };
     let is_away = summary_of(view.gossip, node).is_some_and(|summary| summary.away_since.is_some());
+
     match view.membership.state(node) {
-        _ if view.roster.role(node).is_none() => Some(MoveCause::LeftCluster),
         PeerState::Sleeping => Some(MoveCause::Sleep),
         PeerState::Left => stated_cause.or(Some(MoveCause::Shutdown)),
         _ if is_away => Some(MoveCause::LeftHome),
         PeerState::Alive | PeerState::Suspect => stated_cause,
-        PeerState::Down | PeerState::Unseen => {
-            let is_seen = matches!(loss, Some(Loss::Seen { .. }));
-            Some(if is_seen { MoveCause::Lost } else { MoveCause::Unreachable })
-        }
+        PeerState::Down | PeerState::Unseen => match loss {
+            Some(Loss::Seen { .. }) => Some(MoveCause::Lost),
+            _ => Some(MoveCause::Unreachable),
+        },
     }
 }
 
-/// Returns the target or the source of a move to another node, if it has departed, with the cause.
-/// The agent then starts here because of that departure, and not because of its pin.
+/// Detects a move to another node that was interrupted because its target or its source departed.
+/// Returns the departed node and the cause, which is then the reason why the agent starts here.
 fn interruption(
     me: NodeId,
     desired: &DesiredState<'_>,
     last: &LastRun,
     view: LocalView<'_>,
 ) -> Option<(NodeId, MoveCause)> {
-    let target = desired.intent.pin.filter(|pin| *pin != me)?;
-    [target, last.node].into_iter().find_map(|node| {
+    let target = desired.intent.pin?;
+    if target == me {
+        return None;
+    }
+
+    for node in [target, last.node] {
         let loss = view.membership.loss(view.now, node);
-        departure_cause(node, loss, view).map(|cause| (node, cause))
-    })
+        if let Some(cause) = departure_cause(node, loss, view) {
+            return Some((node, cause));
+        }
+    }
+
+    None
 }
 
 /// Returns the cause of a move by a new pin, which either a user or the previous node has set.
@@ -176,18 +212,19 @@ fn pin_cause(
     last: &LastRun,
     view: LocalView<'_>,
 ) -> MoveCause {
-    let shared = view.gossip.shared();
     let author = intent_stamp(view.gossip, &desired.name).map(|stamp| stamp.node);
-    let is_planned = match shared.get(&SharedKey::Rebalance) {
-        Some(SharedValue::Rebalance(plan)) if plan.started >= last.since => {
-            let mut moves = plan.moves.iter();
-            moves.any(|planned| planned.name == desired.name && planned.to == me)
-        }
-        Some(_) | None => false,
-    };
     if author != Some(last.node) {
-        MoveCause::Requested
-    } else if is_planned {
+        return MoveCause::Requested;
+    }
+
+    let is_planned = match view.gossip.shared().get(&SharedKey::Rebalance) {
+        Some(SharedValue::Rebalance(plan)) if plan.started >= last.since => {
+            plan.moves.iter().any(|planned| planned.name == desired.name && planned.to == me)
+        }
+        _ => false,
+    };
+
+    if is_planned {
         MoveCause::Rebalance
     } else if desired.spec.replica_count() > 1 {
         // A node spreads its replicas by the same pin that its user would set.

@@ -28,8 +28,9 @@ pub struct PlacementCandidate<'a> {
     pub node: NodeId,
     pub role: Role,
     pub reachability: MemberReachability,
-    /// `true` if an operator cordoned the node.
+    /// `true` if the node accepts no new agents: an operator cordoned it, or it is shutting down.
     pub cordoned: bool,
+    /// Number of agents on the node.
     pub agents: u32,
     /// Published summary, once received.
     pub summary: Option<&'a NodeSummary>,
@@ -90,15 +91,19 @@ impl PlacementCandidate<'_> {
     /// Returns the idle CPU time of the latest sample, in percent of one CPU.
     #[must_use]
     pub fn idle_percent(&self) -> u32 {
-        self.summary.map_or(0, |summary| {
-            (u32::from(summary.cpus) * 100).saturating_sub(summary.load.cpu_percent)
-        })
+        let Some(summary) = self.summary else { return 0 };
+
+        let capacity_percent = u32::from(summary.cpus) * 100;
+        capacity_percent.saturating_sub(summary.load.cpu_percent)
     }
 
     /// Returns the name of the node for display.
     #[must_use]
     pub fn title(&self) -> String {
-        self.name.map_or_else(|| self.node.short(), str::to_owned)
+        match self.name {
+            Some(name) => name.to_owned(),
+            None => self.node.short(),
+        }
     }
 }
 
@@ -112,9 +117,11 @@ pub fn best_node<'a>(
 ) -> Option<NodeId> {
     let eligible =
         candidates.into_iter().filter(|candidate| exclusions(spec, intent, candidate).is_empty());
-    let rank = |candidate: &&PlacementCandidate<'_>| {
+
+    // The node id breaks ties, so that every node arrives at the same choice.
+    let best = eligible.max_by_key(|candidate| {
         let score = score(name.as_str(), candidate.node, candidate.weight());
         (!candidate.is_last_choice(intent), score, candidate.node)
-    };
-    eligible.max_by_key(rank).map(|candidate| candidate.node)
+    })?;
+    Some(best.node)
 }

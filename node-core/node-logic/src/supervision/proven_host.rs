@@ -1,4 +1,8 @@
 //! Return of a crashing agent to the node on which it last ran well (S16).
+//!
+//! A program may work on one computer and crash on another. A node that has run an agent for a
+//! while therefore records itself, in a shared value, as the agent's *proven host*. A node on which
+//! the agent keeps crashing gives it up as soon as that host can take it back.
 
 use std::{sync::Arc, time::Duration};
 
@@ -13,7 +17,7 @@ use crate::{
     records::{SharedKey, SharedValue},
     supervision::{
         DecisionInputs, DesiredState, HostedAgent, Lineage, LocalView, data_record,
-        decision::Decision,
+        decision::Decision, steward::is_eligible,
     },
 };
 
@@ -46,8 +50,11 @@ pub(super) fn record(me: NodeId, hosted: &HostedAgent, view: LocalView<'_>, out:
 
 /// Returns the node to which an agent returns after failures: the preferred or the proven one.
 pub(super) fn fallback_host(gossip: &GossipState, desired: &DesiredState<'_>) -> Option<NodeId> {
-    let is_free = !desired.spec.is_pinned();
-    desired.intent.pin.or_else(|| proven_host(gossip, &desired.name).filter(|_| is_free))
+    if desired.intent.pin.is_some() || desired.spec.is_pinned() {
+        return desired.intent.pin;
+    }
+
+    proven_host(gossip, &desired.name)
 }
 
 /// Returns the node on which an agent last ran well.
@@ -57,20 +64,21 @@ pub(super) fn proven_host(gossip: &GossipState, name: &Name) -> Option<NodeId> {
 }
 
 impl DecisionInputs<'_> {
-    /// Returns the node with the files that an agent wrote before its first data folder, if the agent
-    /// may run there.
+    /// Returns the node on which an agent should get its first data folder: its proven host, which
+    /// has the files that the agent has written so far. Returns `None` if the agent already has a
+    /// folder, or may not run there.
     pub(super) fn first_folder_host(
         &self,
         desired: &DesiredState<'_>,
         lineage: &Lineage<'_>,
     ) -> Option<NodeId> {
-        let node =
-            proven_host(self.view.gossip, &desired.name).filter(|_| lineage.holder().is_none())?;
+        let node = proven_host(self.view.gossip, &desired.name)?;
+        if lineage.holder().is_some() {
+            return None;
+        }
+
         let ratings = self.rate_nodes(desired);
-        ratings
-            .iter()
-            .any(|rating| rating.node == node && rating.excluded.is_empty())
-            .then_some(node)
+        if is_eligible(&ratings, node) { Some(node) } else { None }
     }
 
     /// Gives up an agent that keeps crashing here, once its fallback host can take it.
@@ -87,25 +95,33 @@ impl DecisionInputs<'_> {
 
         let candidates = self.candidates_with_retries(desired);
         let ratings = DecisionInputs { candidates: &candidates, ..*self }.rate_nodes(desired);
-        let is_eligible =
-            ratings.iter().any(|rating| rating.node == target && rating.excluded.is_empty());
-        let is_bound = self.frozen_target(desired).is_some()
-            || data_record(gossip, self.me, &desired.name)
-                .is_some_and(|data| data.failure.is_some());
-        if is_eligible && !is_bound { Decision::GiveUp(fault) } else { Decision::Wait }
+        let is_frozen = self.frozen_target(desired).is_some();
+        let has_data_failure =
+            data_record(gossip, self.me, &desired.name).is_some_and(|data| data.failure.is_some());
+        if !is_eligible(&ratings, target) || is_frozen || has_data_failure {
+            return Decision::Wait;
+        }
+
+        Decision::GiveUp(fault)
     }
 }
 
-/// Describes the fault of an agent that does not work on this node; `None` if it may yet.
+/// Describes why an agent does not work on this node; `None` if it works or may still recover.
 fn lasting_fault(hosted: &HostedAgent) -> Option<String> {
     let status = &hosted.status;
-    // Recent exits on other nodes count: this node may have taken an agent that was on its way back.
-    let crashes = hosted.crashes.max(u32::try_from(status.exit_times.len()).unwrap_or(u32::MAX));
-    let keeps_crashing = status.phase == AgentPhase::Failed
-        || status.phase == AgentPhase::BackingOff && crashes >= MAX_CRASHES;
-    if keeps_crashing {
+
+    // Recent exits on other nodes count too, because this node may have taken an agent that was
+    // on its way back.
+    let recent_exits = u32::try_from(status.exit_times.len()).unwrap_or(u32::MAX);
+    let crashes = hosted.crashes.max(recent_exits);
+    let keeps_crashing = status.phase == AgentPhase::BackingOff && crashes >= MAX_CRASHES;
+    if status.phase == AgentPhase::Failed || keeps_crashing {
         return status.last_exit.as_ref().map(AgentExit::cause);
     }
-    let fault = status.service_fault.clone().filter(|text| !text.contains(ServiceStatus::BY_HAND));
-    fault.filter(|_| status.phase == AgentPhase::Running)
+    if status.phase != AgentPhase::Running {
+        return None;
+    }
+
+    // A service that was stopped by hand says nothing about this node.
+    status.service_fault.clone().filter(|text| !text.contains(ServiceStatus::BY_HAND))
 }

@@ -1,4 +1,8 @@
-//! Relations between agents: a change of an agent causes the evaluation of related agents.
+//! Relations between agents: dependencies, affinity, anti-affinity and supervision groups.
+//!
+//! A specification names the agents that it needs or avoids. When an agent changes, the supervisor
+//! needs the opposite direction, to find the agents that it has to evaluate again. This module
+//! keeps that reverse index, and detects specifications that would wait for each other forever.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,13 +22,16 @@ pub struct Relations {
     followers: BTreeMap<Name, BTreeSet<Name>>,
     /// Agents that must not share the node of an agent.
     anti_affine: BTreeMap<Name, BTreeSet<Name>>,
+    /// Members of each supervision group.
     groups: BTreeMap<Name, BTreeSet<Name>>,
     /// Agents that run only in a partition with a majority.
     majority: BTreeSet<Name>,
 }
 
+/// Relations that one specification states.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct PublishedRelations {
+    /// Agents that this agent depends on, or must share a node with.
     follows: BTreeSet<Name>,
     anti_affine: BTreeSet<Name>,
     group: Option<Name>,
@@ -38,24 +45,35 @@ impl Relations {
         } else {
             self.majority.remove(name);
         }
+
         let published =
             spec.map(PublishedRelations::from_spec).filter(|published| !published.is_empty());
         if self.published.get(name) == published.as_ref() {
             return;
         }
+
         if let Some(old) = self.published.remove(name) {
-            old.follows.iter().for_each(|leader| remove(&mut self.followers, leader, name));
-            old.anti_affine
-                .iter()
-                .for_each(|avoided_agent| remove(&mut self.anti_affine, avoided_agent, name));
-            old.group.iter().for_each(|group| remove(&mut self.groups, group, name));
+            for leader in &old.follows {
+                remove(&mut self.followers, leader, name);
+            }
+            for avoided in &old.anti_affine {
+                remove(&mut self.anti_affine, avoided, name);
+            }
+            if let Some(group) = &old.group {
+                remove(&mut self.groups, group, name);
+            }
         }
+
         if let Some(new) = published {
-            new.follows.iter().for_each(|leader| insert(&mut self.followers, leader, name));
-            new.anti_affine
-                .iter()
-                .for_each(|avoided_agent| insert(&mut self.anti_affine, avoided_agent, name));
-            new.group.iter().for_each(|group| insert(&mut self.groups, group, name));
+            for leader in &new.follows {
+                insert(&mut self.followers, leader, name);
+            }
+            for avoided in &new.anti_affine {
+                insert(&mut self.anti_affine, avoided, name);
+            }
+            if let Some(group) = &new.group {
+                insert(&mut self.groups, group, name);
+            }
             self.published.insert(name.clone(), new);
         }
     }
@@ -63,10 +81,14 @@ impl Relations {
     /// Returns the specifications affected by a change of `name`.
     #[must_use]
     pub fn affected_by(&self, name: &Name) -> BTreeSet<Name> {
-        let followers = self.followers.get(name).into_iter().flatten();
-        let group = self.published.get(name).and_then(|published| published.group.as_ref());
-        let siblings = group.map(|group| self.members(group));
-        followers.chain(siblings.into_iter().flatten()).cloned().collect()
+        let mut affected = self.followers.get(name).cloned().unwrap_or_default();
+        if let Some(published) = self.published.get(name)
+            && let Some(group) = &published.group
+        {
+            affected.extend(self.members(group).cloned());
+        }
+
+        affected
     }
 
     /// Returns `true` if no specification states a relation.
@@ -128,53 +150,67 @@ pub(super) fn cycle(
     relations: &Relations,
     gossip: &GossipState,
 ) -> Option<Vec<Name>> {
+    // The search is depth-first, and keeps whole paths so that it can report the cycle.
     let mut seen = BTreeSet::new();
     let mut paths = vec![vec![spec.name.clone()]];
+
     while let Some(path) = paths.pop() {
         let Some(last) = path.last() else { continue };
-        let last_spec =
-            if *last == spec.name { Some(spec) } else { spec_of(gossip, last).map(|s| &**s) };
-        let Some(dependent) = last_spec else { continue };
+        let dependent: &AgentSpec = if *last == spec.name {
+            spec
+        } else {
+            let Some(stored) = spec_of(gossip, last) else { continue };
+            stored
+        };
+
         for next in prerequisites(dependent, spec, relations, gossip) {
-            let path: Vec<Name> = path.iter().cloned().chain([next.clone()]).collect();
+            let mut longer_path = path.clone();
+            longer_path.push(next.clone());
             if next == spec.name {
-                return Some(path);
+                return Some(longer_path);
             }
             if seen.insert(next) {
-                paths.push(path);
+                paths.push(longer_path);
             }
         }
     }
+
     None
 }
 
-/// Returns the agents that `dependent` waits for. `new_spec` is the submitted specification, which takes
-/// the place of the stored one of that name.
+/// Returns the agents that `dependent` waits for. `new_spec` is the submitted specification, which
+/// replaces the stored specification of the same name.
 fn prerequisites(
     dependent: &AgentSpec,
     new_spec: &AgentSpec,
     relations: &Relations,
     gossip: &GossipState,
 ) -> BTreeSet<Name> {
+    let mut names = BTreeSet::new();
+
     let dependencies = dependent.depends_on.iter().map(|dependency| &dependency.on);
-    let required_names = dependencies.chain(&dependent.placement.near);
-    // A reference to a replica counts as a reference to its replicated agent.
-    let mut names: BTreeSet<Name> = required_names
-        .map(|name| match base_of(name) {
+    for name in dependencies.chain(&dependent.placement.near) {
+        let agent = match base_of(name) {
+            // A reference to a replica counts as a reference to its replicated agent.
             Some(base) if spec_of(gossip, name).is_none() => base,
-            Some(_) | None => name.clone(),
-        })
-        .collect();
+            _ => name.clone(),
+        };
+        names.insert(agent);
+    }
+
     let Some(group) = &dependent.group else { return names };
-    let order = |spec: &AgentSpec| {
-        let same_group = spec.group.as_ref().filter(|other| other.name == group.name);
-        same_group.map(|other| other.order)
-    };
-    let siblings = relations.members(&group.name).filter(|name| **name != new_spec.name);
-    let siblings = siblings.filter_map(|name| spec_of(gossip, name).map(|spec| &**spec));
-    let earlier_siblings = siblings
-        .chain([new_spec])
-        .filter(|other| order(other).is_some_and(|order| order < group.order));
-    names.extend(earlier_siblings.map(|spec| spec.name.clone()));
+    let stored_siblings = relations
+        .members(&group.name)
+        .filter(|name| **name != new_spec.name)
+        .filter_map(|name| spec_of(gossip, name).map(|spec| &**spec));
+    for other in stored_siblings.chain([new_spec]) {
+        if let Some(other_group) = &other.group
+            && other_group.name == group.name
+            && other_group.order < group.order
+        {
+            names.insert(other.name.clone());
+        }
+    }
+
     names
 }

@@ -1,4 +1,8 @@
 //! State of a replacement of an agent's files, as every node derives it.
+//!
+//! A restore or a rollback *replaces* the files in an agent's data folder. The order is a shared
+//! value, which the executing node overwrites with the outcome. An order is valid only for the data
+//! set and the *holder* (the node that used the folder last) that it was written for.
 
 use covey_types::{
     hlc::Stamp,
@@ -34,12 +38,12 @@ pub(crate) fn open_order<'a>(
 
 /// Returns `true` if the agent has had another holder or data set since the order.
 pub(crate) fn has_lapsed(order: &ReplacementOrder, lineage: &Lineage<'_>) -> bool {
-    !lineage.is_current(&order.head)
-        || lineage.holder().map(|holder| (holder.node, holder.term)) != order.holder
+    let holder = lineage.holder().map(|holder| (holder.node, holder.term));
+    !lineage.is_current(&order.head) || holder != order.holder
 }
 
-/// Returns the present node that has prepared a replacement, and not published its snapshot yet.
-/// A rollback counts from its order.
+/// Returns the present node that has prepared a replacement, but not published its snapshot yet.
+/// For a rollback, the executor is returned as soon as the order exists.
 pub(super) fn replacing_node(
     name: &Name,
     lineage: &Lineage<'_>,
@@ -61,5 +65,5 @@ pub(super) fn replacing_node(
 
     let stage = lineage.record(node)?.replacement?;
     let is_prepared = stage.id() == id && stage.prepared_tree().is_some();
-    (is_prepared && view.membership.is_present(node)).then_some(node)
+    if is_prepared && view.membership.is_present(node) { Some(node) } else { None }
 }

@@ -1,4 +1,8 @@
 //! Placement by the requirements that the nodes have checked beforehand (S13).
+//!
+//! A *requirement* is a program, folder or image that an agent needs on its computer. Each node
+//! publishes the requirements that it does not meet, so that placement can avoid it without trying
+//! a start there first.
 
 use std::collections::BTreeMap;
 
@@ -23,8 +27,10 @@ pub(crate) fn unmet_of(gossip: &GossipState, node: NodeId) -> Option<&UnmetRequi
 }
 
 impl DecisionInputs<'_> {
-    /// Returns the target of an agent, like [`Self::choose_capable`]. If that finds no node, those
-    /// with unmet requirements count too: a check may be outdated, and a start settles the matter.
+    /// Returns the target of an agent, like [`Self::choose_capable`].
+    ///
+    /// If that finds no node, nodes with unmet requirements are considered too, because their
+    /// checks may be outdated and an actual start will tell.
     #[must_use]
     pub fn choose(&self, desired: &DesiredState<'_>, as_steward: bool) -> TargetChoice {
         let choice = self.choose_capable(desired, as_steward);
@@ -37,13 +43,17 @@ impl DecisionInputs<'_> {
         if !is_excluded || self.candidates.iter().all(|candidate| candidate.unmet.is_none()) {
             return choice;
         }
-        // Each attempt takes the data folder along, so a single one has to settle the matter.
+
+        // Each attempt moves the data folder, so an agent with data gets only one attempt.
         if desired.spec.data.is_some() && self.has_failed_start(desired) {
             return choice;
         }
-        let all = self.candidates.iter();
-        let candidates: Vec<_> =
-            all.map(|candidate| PlacementCandidate { unmet: None, ..*candidate }).collect();
+
+        let candidates: Vec<_> = self
+            .candidates
+            .iter()
+            .map(|candidate| PlacementCandidate { unmet: None, ..*candidate })
+            .collect();
         DecisionInputs { candidates: &candidates, ..*self }.choose_capable(desired, as_steward)
     }
 
@@ -51,33 +61,45 @@ impl DecisionInputs<'_> {
     /// each of them lacks a requirement or has the wrong system.
     #[must_use]
     pub fn only_host(&self, desired: &DesiredState<'_>, host: NodeId) -> Option<HoldReason> {
-        let others = || self.candidates.iter().filter(move |candidate| candidate.node != host);
-        let host_os = summary_of(self.view.gossip, host).map(|summary| &summary.os);
-        let is_like_host = |candidate: &PlacementCandidate<'_>| {
-            candidate.unmet.is_none()
-                && shared_networks::exclusion(self.view.gossip, desired.spec, candidate.node)
-                    .is_none()
-                && candidate.summary.is_none_or(|summary| Some(&summary.os) == host_os)
-        };
-        if desired.spec.is_pinned() || others().all(is_like_host) {
+        if desired.spec.is_pinned() {
             return None;
         }
+
+        let gossip = self.view.gossip;
+        let others = self.candidates.iter().filter(|candidate| candidate.node != host);
+        let host_os = summary_of(gossip, host).map(|summary| &summary.os);
+        let all_are_like_host = others.clone().all(|candidate| {
+            candidate.unmet.is_none()
+                && shared_networks::exclusion(gossip, desired.spec, candidate.node).is_none()
+                && candidate.summary.is_none_or(|summary| Some(&summary.os) == host_os)
+        });
+        if all_are_like_host {
+            return None;
+        }
+
         let mut nodes_by_cause: BTreeMap<String, Vec<String>> = BTreeMap::new();
-        for candidate in others() {
+        for candidate in others {
             let exclusions = placement::exclusions(desired.spec, &desired.intent, candidate);
             let cause = match exclusions.as_slice() {
                 [] => match data_exclusion(self.view, &desired.name, desired.spec, candidate) {
                     Some(exclusion) => exclusion.to_string(),
+                    // If this node lacks nothing, `host` is not the only possible host.
                     None => candidate.lacks(desired.spec)?.to_owned(),
                 },
                 [Exclusion::System(limit)] => limit.to_string(),
+                // The constraints do not permit this node in the first place.
                 _ => continue,
             };
             nodes_by_cause.entry(cause).or_default().push(candidate.title());
         }
-        let causes = nodes_by_cause.iter();
-        let causes: Vec<String> =
-            causes.map(|(cause, nodes)| format!("{cause} (on {})", nodes.join(", "))).collect();
-        (!causes.is_empty()).then(|| HoldReason::OnlyOn { node: host, causes: causes.join("; ") })
+        if nodes_by_cause.is_empty() {
+            return None;
+        }
+
+        let causes: Vec<String> = nodes_by_cause
+            .iter()
+            .map(|(cause, nodes)| format!("{cause} (on {})", nodes.join(", ")))
+            .collect();
+        Some(HoldReason::OnlyOn { node: host, causes: causes.join("; ") })
     }
 }

@@ -1,4 +1,9 @@
 //! Decisions of this node about its instances during an update.
+//!
+//! Each instance of a new version has to pass a *trial*: it must start and keep running for a short
+//! time. Replicas take their trials in turn, and one failure ends the update. If both versions can
+//! share a node, the new instance starts beside the old one as its *successor*, and takes over the
+//! name only after its trial.
 
 use std::{sync::Arc, time::Duration};
 
@@ -18,8 +23,8 @@ use crate::supervision::{
     update::{FailedTrial, may_share_node},
 };
 
-/// Shortest trial of a newer image that nobody watches. A service that crashes within a minute of
-/// each start does so three times in it, and thus counts as crashing.
+/// Shortest trial of a newer image in an automatic update. It is long enough for a service that
+/// crashes within a minute of each start to do so three times, and thus to count as crashing.
 const UNATTENDED_TRIAL_TIME: Duration = Duration::from_mins(3);
 
 /// Step of this node in the update of an instance.
@@ -48,12 +53,19 @@ impl DecisionInputs<'_> {
         hosted: &HostedAgent,
         desired: &DesiredState<'_>,
     ) -> Option<Decision> {
-        let update =
-            self.trial_of(desired).filter(|_| !needs_restart(&hosted.spec, desired.spec))?;
+        let update = self.trial_of(desired)?;
+        if needs_restart(&hosted.spec, desired.spec) {
+            // This instance still runs another version.
+            return None;
+        }
+
         let exit = hosted.status.last_exit.as_ref();
         // A backup script that stops a service only delays the verdict.
-        let fault = hosted.status.service_fault.as_deref();
-        let fault = fault.filter(|text| !text.contains(ServiceStatus::BY_HAND));
+        let fault = hosted
+            .status
+            .service_fault
+            .as_deref()
+            .filter(|text| !text.contains(ServiceStatus::BY_HAND));
 
         let step = match hosted.status.phase {
             AgentPhase::Starting | AgentPhase::Running | AgentPhase::Migrating
@@ -80,6 +92,7 @@ impl DecisionInputs<'_> {
             | AgentPhase::Arriving
             | AgentPhase::Stopping => return None,
         };
+
         Some(Decision::Update(step))
     }
 
@@ -87,11 +100,16 @@ impl DecisionInputs<'_> {
     pub(super) fn judge_unplaced(&self, desired: &DesiredState<'_>) -> Option<Decision> {
         let update = self.trial_of(desired)?;
         let own_failure = start_failure(self.view.gossip, desired, self.me)?;
-        let (_, exit) = self.failure(desired).filter(|(at, _)| *at == own_failure.at)?;
-        Some(Decision::Update(UpdateStep::Fail(update.verdict(&desired.name, &exit.cause()))))
+        let (last_failed_at, exit) = self.failure(desired)?;
+        if last_failed_at != own_failure.at {
+            return None;
+        }
+
+        let verdict = update.verdict(&desired.name, &exit.cause());
+        Some(Decision::Update(UpdateStep::Fail(verdict)))
     }
 
-    /// Decides about an instance that may keep running, and may be of another version.
+    /// Returns the next step that brings a hosted instance to the version that it should run.
     pub(super) fn advance_update(
         &self,
         hosted: &HostedAgent,
@@ -101,26 +119,29 @@ impl DecisionInputs<'_> {
         if let Some(successor) = &hosted.successor {
             return self.decide_successor(successor, wanted, desired);
         }
+
         let is_on_trial = self.trial_of(desired).is_some();
         if Arc::ptr_eq(&hosted.spec, &wanted) || hosted.spec == wanted {
             return if is_on_trial { Decision::Wait } else { Decision::Nothing };
         }
+
         let phase = hosted.status.phase;
-        let is_leaving_node = phase == AgentPhase::Migrating
-            || phase == AgentPhase::Stopping && hosted.restart_reason.is_none();
-        if is_leaving_node {
+        let stops_for_good = phase == AgentPhase::Stopping && hosted.restart_reason.is_none();
+        if phase == AgentPhase::Migrating || stops_for_good {
             return Decision::Nothing;
         }
+
         let is_outdated = needs_restart(&hosted.spec, &wanted);
         if Update::of(self.view.gossip, &desired.spec.name).is_none() {
-            // The generation of the intent brings a restart. A first digest is adopted now, or the
-            // next one would pass for the first.
-            return if is_outdated {
-                Decision::Nothing
-            } else {
-                Decision::Update(UpdateStep::Adopt(wanted))
-            };
+            // Without an update, it is the intent's new generation that restarts the instance.
+            if is_outdated {
+                return Decision::Nothing;
+            }
+
+            // An image's first digest is adopted now, or the next would be mistaken for the first.
+            return Decision::Update(UpdateStep::Adopt(wanted));
         }
+
         let runs = phase == AgentPhase::Running;
         if is_outdated && is_on_trial && runs && self.awaits_turn(desired) {
             return Decision::Wait;
@@ -128,15 +149,18 @@ impl DecisionInputs<'_> {
         if self.is_refused(desired) {
             return Decision::Stop;
         }
-        Decision::Update(if !is_outdated {
+
+        let step = if !is_outdated {
             UpdateStep::Adopt(wanted)
         } else if runs && may_share_node(&hosted.spec) && may_share_node(&wanted) {
             UpdateStep::StartSuccessor(wanted)
         } else {
             UpdateStep::Replace(wanted)
-        })
+        };
+        Decision::Update(step)
     }
 
+    /// Returns the next step for an instance whose successor has already been started.
     fn decide_successor(
         &self,
         successor: &Successor,
@@ -146,7 +170,8 @@ impl DecisionInputs<'_> {
         if needs_restart(&successor.spec, &wanted) {
             return Decision::Update(UpdateStep::CancelSuccessor);
         }
-        Decision::Update(match (&successor.stage, self.trial_of(desired)) {
+
+        let step = match (&successor.stage, self.trial_of(desired)) {
             (SuccessorStage::Starting, _) => return Decision::Nothing,
             (SuccessorStage::Running(since), Some(_)) if !self.has_run_long_enough(*since) => {
                 return Decision::Wait;
@@ -157,10 +182,11 @@ impl DecisionInputs<'_> {
             }
             // The fallback itself has failed, so the restart rule takes over.
             (SuccessorStage::Ended(_), None) => UpdateStep::Replace(wanted),
-        })
+        };
+        Decision::Update(step)
     }
 
-    /// Returns the update in whose trial an instance is, or will be at its turn.
+    /// Returns the update whose trial this instance still has to pass.
     pub(super) fn trial_of(&self, desired: &DesiredState<'_>) -> Option<Update<'_>> {
         Update::of(self.view.gossip, &desired.spec.name)
             .filter(|update| update.is_on_trial(&desired.name))
@@ -172,23 +198,39 @@ impl DecisionInputs<'_> {
 
     /// Returns `true` during the longer trial of a newer image, in a stack with automatic updates.
     fn awaits_late_crash(&self, hosted: &HostedAgent, update: &Update<'_>) -> bool {
-        let (spec, since, now) = (update.spec, hosted.status.since, self.view.now.wall);
-        spec.update_mode() == UpdateMode::Automatic
-            && update.fallback().is_some_and(|old| spec.runtime.has_newer_image(&old.spec.runtime))
-            && since <= now
-            && now.since(since) < UNATTENDED_TRIAL_TIME
+        let spec = update.spec;
+        if spec.update_mode() != UpdateMode::Automatic {
+            return false;
+        }
+        let Some(fallback) = update.fallback() else { return false };
+        if !spec.runtime.has_newer_image(&fallback.spec.runtime) {
+            return false;
+        }
+
+        let started = hosted.status.since;
+        let now = self.view.now.wall;
+        started <= now && now.since(started) < UNATTENDED_TRIAL_TIME
     }
 
     /// Returns `true` if a replica with a lower number has not passed its trial (S12). A replica
-    /// that no node may run holds up no other.
+    /// that no node may run does not delay the others.
     fn awaits_turn(&self, desired: &DesiredState<'_>) -> bool {
         let Some(update) = self.trial_of(desired) else { return false };
-        let can_take_turn = |name: &Name| {
-            self.holder(name).is_some()
-                || self.desired_state(name).is_some_and(|sibling| {
-                    !matches!(self.choose(&sibling, true), TargetChoice::Nowhere(_))
-                })
-        };
-        update.pending().iter().take_while(|name| **name != desired.name).any(can_take_turn)
+
+        update
+            .pending()
+            .iter()
+            .take_while(|name| **name != desired.name)
+            .any(|name| self.can_take_turn(name))
+    }
+
+    /// Returns `true` if a replica is hosted, or could be placed on some node.
+    fn can_take_turn(&self, replica: &Name) -> bool {
+        if self.holder(replica).is_some() {
+            return true;
+        }
+
+        let Some(desired) = self.desired_state(replica) else { return false };
+        !matches!(self.choose(&desired, true), TargetChoice::Nowhere(_))
     }
 }

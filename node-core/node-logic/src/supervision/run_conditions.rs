@@ -1,4 +1,8 @@
 //! Preconditions for starting an agent, and for keeping it running.
+//!
+//! An agent that should run may still have to wait, for example for a dependency, a majority or its
+//! data. Each such cause is a [`HoldReason`], which both delays the start and explains the delay to
+//! the user. A running instance is stopped or restarted when a precondition ceases to hold.
 
 use std::time::Duration;
 
@@ -100,6 +104,7 @@ impl DecisionInputs<'_> {
         if self.is_left_at_home(desired) {
             holds.push(HoldReason::Away);
         }
+
         if desired.spec.class == PartitionClass::MajorityOnly {
             let side = self.side();
             if !side.is_majority() {
@@ -108,6 +113,8 @@ impl DecisionInputs<'_> {
                 holds.extend(self.margin(desired.spec).map(HoldReason::Margin));
             }
         }
+
+        // Before a takeover, the previous host must have had time to stop or to report its data.
         if self.holder(&desired.name).is_none() {
             holds.extend(self.wait_for_containers(desired));
             if desired.spec.data.is_some() {
@@ -116,10 +123,12 @@ impl DecisionInputs<'_> {
                 holds.extend(self.wait_after_unseen_loss(desired));
             }
         }
+
         let voters = self.agent_leases.voters();
         if desired.spec.class == PartitionClass::Exclusive && !voters.has_quorum() {
             holds.push(HoldReason::NoQuorum(voters));
         }
+
         for dependency in &desired.spec.depends_on {
             holds.extend(self.missing_dependency(&dependency.on, HoldReason::Dependency));
         }
@@ -130,6 +139,7 @@ impl DecisionInputs<'_> {
             holds.extend(self.failed_sibling(desired).map(HoldReason::FailedSibling));
             holds.extend(self.earlier_sibling(desired).map(HoldReason::Earlier));
         }
+
         holds
     }
 
@@ -149,6 +159,8 @@ impl DecisionInputs<'_> {
         }
     }
 
+    /// Returns the reason to wait for the agent `name`, unless it runs. `hold` builds that reason
+    /// if the agent exists.
     fn missing_dependency(
         &self,
         name: &Name,
@@ -157,6 +169,7 @@ impl DecisionInputs<'_> {
         if self.running(name).next().is_some() {
             return None;
         }
+
         let gossip = self.view.gossip;
         let exists = stored_agent(gossip, name).is_some() || self.desired_state(name).is_some();
         Some(if exists { hold(name.clone()) } else { HoldReason::Unknown(name.clone()) })
@@ -168,51 +181,60 @@ impl DecisionInputs<'_> {
         hosted: &HostedAgent,
         desired: &DesiredState<'_>,
     ) -> HostedDecision {
-        if !matches!(
-            hosted.status.phase,
-            AgentPhase::Starting | AgentPhase::Running | AgentPhase::BackingOff
-        ) {
+        let phase = hosted.status.phase;
+        if !matches!(phase, AgentPhase::Starting | AgentPhase::Running | AgentPhase::BackingOff) {
             return HostedDecision::Keep;
         }
-        if desired.spec.class == PartitionClass::MajorityOnly && !self.side().is_majority() {
+        if self.has_lost_precondition(hosted, desired) {
             return HostedDecision::Stop;
         }
-        if self.lacks_lease(desired) || self.is_barred_away(desired) {
-            return HostedDecision::Stop;
-        }
-        let uses_folder = hosted.spec.data.is_some() && hosted.status.phase == AgentPhase::Running;
-        if uses_folder && Lineage::of(&desired.name, self.view).is_displaced(self.me) {
-            return HostedDecision::Stop;
-        }
-        let is_down = |on: &Name| self.running(on).next().is_none();
-        let mut dependencies = desired.spec.depends_on.iter();
-        if dependencies.any(|dependency| dependency.loss == OnLoss::Stop && is_down(&dependency.on))
-        {
-            return HostedDecision::Stop;
-        }
-        let is_in_group = desired.spec.group.is_some();
-        if is_in_group && self.failed_sibling(desired).is_some() {
-            return HostedDecision::Stop;
-        }
-        if hosted.status.phase == AgentPhase::BackingOff {
+
+        // An instance that is backing off is going to restart anyway.
+        if phase == AgentPhase::BackingOff {
             return HostedDecision::Keep;
         }
-        let epoch = hosted.status.epoch;
+
         // A dependency has restarted if all its running instances are newer than this instance.
-        let has_restarted = |on: &Name| {
-            self.running(on).map(|(_, running_epoch)| running_epoch).min() > Some(epoch)
-        };
-        let mut dependencies = desired.spec.depends_on.iter();
-        if dependencies
-            .any(|dependency| dependency.loss == OnLoss::Restart && has_restarted(&dependency.on))
-        {
-            return HostedDecision::Restart;
+        let epoch = hosted.status.epoch;
+        for dependency in &desired.spec.depends_on {
+            if dependency.loss != OnLoss::Restart {
+                continue;
+            }
+            let oldest_epoch = self.running(&dependency.on).map(|(_, epoch)| epoch).min();
+            if oldest_epoch > Some(epoch) {
+                return HostedDecision::Restart;
+            }
         }
-        if is_in_group && self.has_sibling_failed(desired, epoch) {
+
+        if desired.spec.group.is_some() && self.has_sibling_failed(desired, epoch) {
             // An agent that cannot restart at once is stopped, which frees its place on this node.
             let must_wait = !self.hold_reasons(desired).is_empty();
             return if must_wait { HostedDecision::Stop } else { HostedDecision::Restart };
         }
+
         HostedDecision::Keep
+    }
+
+    /// Returns `true` if a hosted instance may no longer run on this node.
+    fn has_lost_precondition(&self, hosted: &HostedAgent, desired: &DesiredState<'_>) -> bool {
+        if desired.spec.class == PartitionClass::MajorityOnly && !self.side().is_majority() {
+            return true;
+        }
+        if self.lacks_lease(desired) || self.is_barred_away(desired) {
+            return true;
+        }
+
+        let uses_folder = hosted.spec.data.is_some() && hosted.status.phase == AgentPhase::Running;
+        if uses_folder && Lineage::of(&desired.name, self.view).is_displaced(self.me) {
+            return true;
+        }
+
+        for dependency in &desired.spec.depends_on {
+            if dependency.loss == OnLoss::Stop && self.running(&dependency.on).next().is_none() {
+                return true;
+            }
+        }
+
+        desired.spec.group.is_some() && self.failed_sibling(desired).is_some()
     }
 }

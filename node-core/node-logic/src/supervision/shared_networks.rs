@@ -1,7 +1,7 @@
 //! Stacks that stay on their computer because another stack there uses their network.
 //!
-//! The stack that joins an external network is pinned by its own file. The file of the stack that
-//! creates the network does not show the tie, so it follows from both specifications.
+//! A stack that joins an external network is pinned by its own compose file. The file of the stack
+//! that creates the network does not show this tie, so the two specifications have to be compared.
 
 use covey_types::{agent::AgentSpec, ids::NodeId};
 
@@ -13,13 +13,21 @@ use crate::{
 /// Returns the reason why a stack must not leave its home computer for `node`.
 pub(super) fn exclusion(gossip: &GossipState, spec: &AgentSpec, node: NodeId) -> Option<Exclusion> {
     let project = spec.compose_project()?;
-    let home = project.home.filter(|home| *home != node && !spec.is_pinned())?;
+    let home = project.home?;
+    if home == node || spec.is_pinned() {
+        return None;
+    }
 
-    agent_specs(gossip).filter(|other| other.name != spec.name).find_map(|other| {
-        let other_project = other.compose_project()?;
-        let part = project.shared_with(other_project)?;
-        let intent = desired_state(gossip, &other.name)?.intent;
-        let place = if other.is_pinned() { intent.pin } else { other_project.home };
-        (intent.run && place == Some(home)).then(|| Exclusion::SharedWith(other.name.clone(), part))
-    })
+    for other in agent_specs(gossip).filter(|other| other.name != spec.name) {
+        let Some(other_project) = other.compose_project() else { continue };
+        let Some(shared_part) = project.shared_with(other_project) else { continue };
+        let Some(desired) = desired_state(gossip, &other.name) else { continue };
+
+        let other_node = if other.is_pinned() { desired.intent.pin } else { other_project.home };
+        if desired.intent.run && other_node == Some(home) {
+            return Some(Exclusion::SharedWith(other.name.clone(), shared_part));
+        }
+    }
+
+    None
 }

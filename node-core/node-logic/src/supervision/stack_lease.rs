@@ -1,4 +1,8 @@
 //! Takeover of stacks, whose containers may run although their node does not (S17).
+//!
+//! Containers belong to the container engine, and so survive a crash of the node. The status of a
+//! stack therefore carries a *lease*, which says how long they may outlive their node. The other
+//! members wait for that time before they start the stack, so that it does not run twice.
 
 use std::time::Duration;
 
@@ -19,6 +23,7 @@ impl DecisionInputs<'_> {
         if let Some(node) = self.holders.returning_host(&desired.name) {
             return Some(HoldReason::Awaited(node));
         }
+
         let mut hosts = self.holders.all(&desired.name, self.view.gossip);
         hosts.find_map(|(node, _)| lease_hold(self.view, desired, node))
     }
@@ -36,20 +41,22 @@ pub(crate) fn lease_hold(
         return None;
     }
 
-    // A person who restarts the stack overrules a lease without an end.
-    let runs_on = status.lease == StackLease::Unlimited
-        && status.generation >= desired.intent.generation
-        && view.membership.is_refusing(view.now, node);
-    if runs_on {
+    // A computer that refuses connections is still on, so without a limit on the lease its
+    // containers still run. A person overrules this by restarting the stack.
+    let was_restarted = status.generation < desired.intent.generation;
+    if status.lease == StackLease::Unlimited
+        && !was_restarted
+        && view.membership.is_refusing(view.now, node)
+    {
         return Some(HoldReason::RunsWithoutNode(node));
     }
 
     let left = status.lease.times(desired.spec).takeover.saturating_sub(silence);
-    (left > Duration::ZERO).then_some(HoldReason::StackLease { node, left })
+    if left > Duration::ZERO { Some(HoldReason::StackLease { node, left }) } else { None }
 }
 
-/// Returns the evidence about the absent holder of an agent's data. A node that has announced its
-/// restart counts as lost from the end of the time for that restart.
+/// Returns what is known about the loss of `node`, which holds an agent's data. If the node has
+/// announced a restart, its silence counts only after the time allowed for that restart.
 pub(crate) fn holder_loss(
     view: LocalView<'_>,
     desired: &DesiredState<'_>,
@@ -72,5 +79,5 @@ fn stack_status<'a>(
     node: NodeId,
 ) -> Option<&'a AgentStatus> {
     let status = status_of(view.gossip, node, &desired.name)?;
-    (desired.spec.outlives_node() && status.phase.is_active()).then_some(status)
+    if desired.spec.outlives_node() && status.phase.is_active() { Some(status) } else { None }
 }

@@ -1,4 +1,8 @@
 //! Nodes that cannot run the program of an agent.
+//!
+//! A node that fails to start a program publishes the failure in its node record, and placement
+//! moves on to the next node. After a while the node offers to try again, which is accepted if no
+//! other node is left. The agent is reported as failed once no permitted node remains.
 
 use std::collections::BTreeMap;
 
@@ -26,7 +30,9 @@ pub(super) fn start_failure<'a>(
 ) -> Option<&'a StartFailure> {
     let record = gossip.record_of(node, &NodeRecordKey::StartFailure(desired.name.clone()))?;
     let NodeRecord::StartFailure(failure) = record else { return None };
-    (failure.generation == desired.intent.generation).then_some(failure)
+
+    // A restart begins a new generation, which gives every node another chance.
+    if failure.generation == desired.intent.generation { Some(failure) } else { None }
 }
 
 /// Returns the failure that keeps an agent off `candidate`.
@@ -35,7 +41,11 @@ pub(super) fn excluding_failure<'a>(
     desired: &DesiredState<'_>,
     candidate: &PlacementCandidate<'_>,
 ) -> Option<&'a StartFailure> {
-    start_failure(gossip, desired, candidate.node).filter(|_| !candidate.is_retried)
+    if candidate.is_retried {
+        return None;
+    }
+
+    start_failure(gossip, desired, candidate.node)
 }
 
 /// Returns the constraints that exclude `candidate` regardless of other agents, including a recent
@@ -48,14 +58,17 @@ pub fn exclusions_of(
 ) -> Vec<Exclusion> {
     let mut violations = placement::exclusions(desired.spec, &desired.intent, candidate);
     violations.extend(data_exclusion(view, &desired.name, desired.spec, candidate));
-    let failure = excluding_failure(view.gossip, desired, candidate);
-    let failure = failure.map(|failure| Exclusion::StartFailure(failure.error.clone()));
-    let unmet = || candidate.lacks(desired.spec).map(|cause| Exclusion::Unmet(cause.to_owned()));
-    violations.extend(failure.or_else(unmet));
+
+    if let Some(failure) = excluding_failure(view.gossip, desired, candidate) {
+        violations.push(Exclusion::StartFailure(failure.error.clone()));
+    } else if let Some(cause) = candidate.lacks(desired.spec) {
+        violations.push(Exclusion::Unmet(cause.to_owned()));
+    }
+
     violations
 }
 
-/// Returns the reason why the data of an agent, or a network that it shares, keeps it off `candidate`.
+/// Returns the reason why an agent's data, or a network that it shares, keeps it off `candidate`.
 pub(super) fn data_exclusion(
     view: LocalView<'_>,
     name: &Name,
@@ -66,6 +79,7 @@ pub(super) fn data_exclusion(
         return Some(exclusion);
     }
 
+    // The remaining exclusions apply only to agents with a data folder.
     spec.data.as_ref()?;
     let lineage = Lineage::of(name, view);
     lineage
@@ -74,8 +88,8 @@ pub(super) fn data_exclusion(
 }
 
 impl<'a> DecisionInputs<'a> {
-    /// Returns the node that starts an agent: that of [`Self::choose`], or else one that offers to
-    /// repeat its failed start (S15).
+    /// Returns the node that starts an agent. If [`Self::choose`] finds none, this is a node that
+    /// offers to repeat its failed start (S15).
     pub(super) fn choose_or_retry(&self, desired: &DesiredState<'_>) -> TargetChoice {
         let choice = self.choose(desired, false);
         let TargetChoice::Nowhere(
@@ -92,7 +106,7 @@ impl<'a> DecisionInputs<'a> {
         DecisionInputs { candidates: &candidates, ..*self }.choose_capable(desired, false)
     }
 
-    /// Returns the candidates, with those admitted that offer to repeat a failed start.
+    /// Returns the candidates, and readmits the nodes that offer to repeat a failed start.
     pub(super) fn candidates_with_retries(
         &self,
         desired: &DesiredState<'_>,
@@ -105,6 +119,7 @@ impl<'a> DecisionInputs<'a> {
                 candidate.unmet = None;
             }
         }
+
         candidates
     }
 
@@ -120,35 +135,44 @@ impl<'a> DecisionInputs<'a> {
     /// failed everywhere. The failure thus stays reported until the agent runs.
     #[must_use]
     pub fn reported_holder(&self, desired: &DesiredState<'_>) -> Option<(NodeId, &'a AgentStatus)> {
-        self.holder(&desired.name).filter(|(_, status)| {
-            status.phase != AgentPhase::Starting || self.failure(desired).is_none()
-        })
+        let (node, status) = self.holder(&desired.name)?;
+        let is_retrying = status.phase == AgentPhase::Starting && self.failure(desired).is_some();
+        if is_retrying { None } else { Some((node, status)) }
     }
 
     /// Returns the time and the cause of the failure if no node can run an agent, after an attempt
     /// on every permitted node. The agent starts automatically once a node can run it.
     #[must_use]
     pub fn failure(&self, desired: &DesiredState<'_>) -> Option<(Wall, AgentExit)> {
-        let mut errors: BTreeMap<&str, Vec<String>> = BTreeMap::new();
+        if !desired.intent.run {
+            return None;
+        }
+
+        let mut nodes_by_error: BTreeMap<&str, Vec<String>> = BTreeMap::new();
         let mut latest_failure = None;
         for candidate in self.candidates.iter().filter(|candidate| candidate.present()) {
             if let Some(node_failure) = start_failure(self.view.gossip, desired, candidate.node) {
-                errors.entry(&node_failure.error).or_default().push(candidate.title());
+                nodes_by_error.entry(&node_failure.error).or_default().push(candidate.title());
                 latest_failure = latest_failure.max(Some(node_failure.at));
             }
         }
-        let at = latest_failure.filter(|_| desired.intent.run)?;
-        let TargetChoice::Nowhere(HoldReason::Nowhere | HoldReason::PinAway(_)) =
-            self.choose(desired, true)
-        else {
+        let at = latest_failure?;
+
+        let choice = self.choose(desired, true);
+        if !matches!(choice, TargetChoice::Nowhere(HoldReason::Nowhere | HoldReason::PinAway(_))) {
             return None;
-        };
-        let describe = |(error, nodes): (&str, Vec<String>)| match self.candidates.len() {
-            1 => error.to_owned(),
-            _ => format!("{error} (on {})", nodes.join(", ")),
-        };
-        let error = errors.into_iter().map(describe).collect::<Vec<_>>().join("; ");
-        let reason = ExitReason::CannotRun { error };
+        }
+
+        let mut descriptions = Vec::new();
+        for (error, nodes) in nodes_by_error {
+            if self.candidates.len() == 1 {
+                descriptions.push(error.to_owned());
+            } else {
+                descriptions.push(format!("{error} (on {})", nodes.join(", ")));
+            }
+        }
+
+        let reason = ExitReason::CannotRun { error: descriptions.join("; ") };
         Some((at, AgentExit { reason, tail: Vec::new(), handling: false }))
     }
 }

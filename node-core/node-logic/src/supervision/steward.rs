@@ -1,13 +1,13 @@
-//! Placement that depends on other agents, decided by the steward of the namespace.
+//! Choice of the node on which an agent runs.
+//!
+//! For most agents, every node computes the same target by rendezvous hashing. A placement that
+//! depends on other agents (by load, affinity or replicas) is decided by one node, the *steward*.
 //!
 //! The steward of a namespace is the present member with the highest score for the name of the
 //! namespace. Its assignments are shared values, from which the next steward continues; conflicting
 //! assignments by two stewards with different views are resolved like all concurrent writes.
 
-use std::{
-    cmp::Reverse,
-    collections::{BTreeMap, BTreeSet},
-};
+use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
     agent::{AgentSpec, PlacementStrategy},
@@ -27,7 +27,9 @@ use crate::supervision::{
 /// Assignments by this node as steward that node records do not reflect yet.
 #[derive(Clone, Debug, Default)]
 pub struct PendingAssignments {
+    /// Assigned node of each agent that is not hosted yet.
     pending: BTreeMap<Name, NodeId>,
+    /// Number of entries in `pending` for each node.
     counts: BTreeMap<NodeId, u32>,
     /// Number of agents assigned to a node since its latest sample.
     unsampled: BTreeMap<NodeId, u32>,
@@ -71,6 +73,7 @@ impl PendingAssignments {
         self.counts.get(&node).copied().unwrap_or(0)
     }
 
+    /// Returns the CPU load that the agents assigned since the node's latest sample will add.
     fn estimated_percent(&self, node: NodeId) -> u32 {
         let count = self.unsampled.get(&node).copied().unwrap_or(0);
         count.saturating_mul(Self::ASSUMED_CPU_PERCENT)
@@ -94,6 +97,18 @@ pub struct NodeRating {
     score: u32,
 }
 
+impl NodeRating {
+    /// Returns the criteria that count before the rating; the lowest tier comes first.
+    fn tier(&self) -> (u32, bool) {
+        (self.replicas, self.is_last_choice)
+    }
+}
+
+/// Returns `true` if `node` is among `ratings` and violates no constraint.
+pub(super) fn is_eligible(ratings: &[NodeRating], node: NodeId) -> bool {
+    ratings.iter().any(|rating| rating.node == node && rating.excluded.is_empty())
+}
+
 /// Target of an agent.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TargetChoice {
@@ -109,13 +124,12 @@ impl DecisionInputs<'_> {
     /// Returns the steward of a namespace.
     #[must_use]
     pub fn steward(&self, namespace: &str) -> Option<NodeId> {
-        let is_eligible = |candidate: &&PlacementCandidate<'_>| {
-            candidate.present() && candidate.role != Role::Observer
-        };
-        placement::steward(
-            namespace,
-            self.candidates.iter().filter(is_eligible).map(|candidate| candidate.node),
-        )
+        let members = self
+            .candidates
+            .iter()
+            .filter(|candidate| candidate.present() && candidate.role != Role::Observer)
+            .map(|candidate| candidate.node);
+        placement::steward(namespace, members)
     }
 
     /// Returns `true` if the placement of an agent depends on other agents.
@@ -136,37 +150,47 @@ impl DecisionInputs<'_> {
             }
             PlacementStrategy::Pinned => false,
         };
+
         depends_on_others && !spec.is_pinned()
     }
 
     /// Returns the rating of every member for an agent, with the violated constraints.
     #[must_use]
     pub fn rate_nodes(&self, desired: &DesiredState<'_>) -> Vec<NodeRating> {
-        let near = &desired.spec.placement.near;
-        let near: Vec<(&Name, BTreeSet<NodeId>)> = near
-            .iter()
-            .map(|name| (name, self.running(name).map(|(node, _)| node).collect()))
-            .collect();
+        let mut near_agents = Vec::new();
+        for name in &desired.spec.placement.near {
+            let hosts: BTreeSet<NodeId> = self.running(name).map(|(node, _)| node).collect();
+            near_agents.push((name, hosts));
+        }
         let anti_affine = self.anti_affine_agents(desired);
         let replica_counts = self.replicas_by_location(desired);
-        let rate = |candidate: &PlacementCandidate<'_>| {
+
+        let mut ratings = Vec::with_capacity(self.candidates.len());
+        for candidate in self.candidates {
             let mut excluded = exclusions_of(self.view, desired, candidate);
-            let missing_agents = near.iter().filter(|(_, nodes)| !nodes.contains(&candidate.node));
-            excluded.extend(missing_agents.map(|(name, _)| Exclusion::Affinity((*name).clone())));
-            let colocated_agents = anti_affine.iter().filter(|(_, node)| *node == candidate.node);
-            excluded
-                .extend(colocated_agents.map(|(name, _)| Exclusion::AntiAffinity(name.clone())));
+            for (name, hosts) in &near_agents {
+                if !hosts.contains(&candidate.node) {
+                    excluded.push(Exclusion::Affinity((*name).clone()));
+                }
+            }
+            for (name, host) in &anti_affine {
+                if *host == candidate.node {
+                    excluded.push(Exclusion::AntiAffinity(name.clone()));
+                }
+            }
+
             let location = self.location_key(desired.spec, candidate);
-            NodeRating {
+            ratings.push(NodeRating {
                 node: candidate.node,
                 excluded,
                 replicas: replica_counts.get(&location).copied().unwrap_or(0),
                 is_last_choice: candidate.is_last_choice(&desired.intent),
                 rating: self.rating(desired, candidate),
                 score: score(desired.name.as_str(), candidate.node, candidate.weight()),
-            }
-        };
-        self.candidates.iter().map(rate).collect()
+            });
+        }
+
+        ratings
     }
 
     /// Returns the agents that must not share a node with the agent, with their locations.
@@ -176,11 +200,19 @@ impl DecisionInputs<'_> {
         let by_others_of_instance = self.relations.anti_affinity_of(&desired.name);
         let names: BTreeSet<&Name> =
             by_own_spec.chain(by_others).chain(by_others_of_instance).collect();
-        let instances = names.into_iter().flat_map(|name| self.instances(name));
-        instances
-            .filter(|name| *name != desired.name)
-            .filter_map(|name| self.location(&name).map(|node| (name, node)))
-            .collect()
+
+        let mut agents = Vec::new();
+        for name in names {
+            for instance in self.instances(name) {
+                if instance != desired.name
+                    && let Some(node) = self.location(&instance)
+                {
+                    agents.push((instance, node));
+                }
+            }
+        }
+
+        agents
     }
 
     /// Returns the number of other replicas per location.
@@ -189,12 +221,15 @@ impl DecisionInputs<'_> {
         if desired.spec.replica_count() == 1 {
             return counts;
         }
+
         for name in desired.spec.instances().filter(|name| *name != desired.name) {
-            let node = self.location(&name).and_then(|node| self.candidate(node));
-            if let Some(candidate) = node {
+            if let Some(node) = self.location(&name)
+                && let Some(candidate) = self.candidate(node)
+            {
                 *counts.entry(self.location_key(desired.spec, candidate)).or_default() += 1;
             }
         }
+
         counts
     }
 
@@ -205,6 +240,7 @@ impl DecisionInputs<'_> {
         if desired.spec.replica_count() == 1 || self.frozen_target(desired).is_some() {
             return None;
         }
+
         let mut ratings = self.rate_nodes(desired);
         let local_replicas = ratings.iter().find(|candidate| candidate.node == self.me)?.replicas;
         ratings.retain(|candidate| candidate.replicas < local_replicas);
@@ -218,6 +254,7 @@ impl DecisionInputs<'_> {
         value.map(|value| value.clone().into_bytes()).unwrap_or_default()
     }
 
+    /// Rates a node by the agent's placement strategy; a higher number is better.
     fn rating(&self, desired: &DesiredState<'_>, candidate: &PlacementCandidate<'_>) -> i64 {
         let node = candidate.node;
         match desired.spec.placement.strategy {
@@ -241,6 +278,8 @@ impl DecisionInputs<'_> {
                 let cpus = candidate.summary.map_or(1, |summary| summary.cpus.max(1));
                 let added_load_percent =
                     i64::from(self.assignments.estimated_percent(node)) / i64::from(cpus);
+
+                // The cheapest node wins, so the price is negated.
                 -(i64::from(ask) * (100 + added_load_percent))
             }
         }
@@ -249,8 +288,11 @@ impl DecisionInputs<'_> {
     /// Returns the ask of a node; `None` unless the agent is placed by auction.
     #[must_use]
     pub fn auction_ask(&self, desired: &DesiredState<'_>, node: NodeId) -> Option<Ask> {
-        let is_auctioned = desired.spec.placement.strategy == PlacementStrategy::Auction;
-        self.candidate(node).filter(|_| is_auctioned)?.summary?.ask
+        if desired.spec.placement.strategy != PlacementStrategy::Auction {
+            return None;
+        }
+
+        self.candidate(node)?.summary?.ask
     }
 
     /// Returns the terms of a node's rating as phrases; none if the rating is random or a price.
@@ -258,13 +300,16 @@ impl DecisionInputs<'_> {
     pub fn rating_terms(&self, desired: &DesiredState<'_>, node: NodeId) -> Vec<String> {
         let Some(candidate) = self.candidate(node) else { return Vec::new() };
         let weight = format!("weight {}", candidate.weight());
+
         match desired.spec.placement.strategy {
             PlacementStrategy::Rendezvous | PlacementStrategy::Pinned => vec![weight],
             PlacementStrategy::LeastLoaded => {
+                let mut terms = vec![format!("{} % CPU idle", candidate.idle_percent())];
                 let percent = self.assignments.estimated_percent(node);
-                let recent = format!("{percent} % for recent placements");
-                let idle = format!("{} % CPU idle", candidate.idle_percent());
-                [idle].into_iter().chain((percent > 0).then_some(recent)).collect()
+                if percent > 0 {
+                    terms.push(format!("{percent} % for recent placements"));
+                }
+                terms
             }
             PlacementStrategy::Spread => {
                 let agents = candidate.agents.saturating_add(self.assignments.count(node));
@@ -278,78 +323,111 @@ impl DecisionInputs<'_> {
     /// set, the result is the one that the steward would get, even if this node is not the steward.
     #[must_use]
     pub fn choose_capable(&self, desired: &DesiredState<'_>, as_steward: bool) -> TargetChoice {
+        // The lineage (the history of the agent's data) matters only while no node hosts the agent.
         let is_unplaced = desired.spec.data.is_some() && self.holder(&desired.name).is_none();
-        let lineage = is_unplaced.then(|| Lineage::of(&desired.name, self.view));
-        if let Some(DataGate::Only(node)) = lineage.as_ref().map(Lineage::gate) {
-            // Neither a drain nor a pin to another node may separate the agent from its data.
-            let can_run = self.candidate(node).is_some_and(|holder| {
-                excluding_failure(self.view.gossip, desired, holder).is_none()
-            });
-            let hold_choice = TargetChoice::Nowhere(HoldReason::LastSnapshot(node));
-            return if can_run { TargetChoice::Node(node) } else { hold_choice };
-        }
-        if let Some(node) = lineage.as_ref().and_then(|lineage| self.leaving_with(desired, lineage))
+        let lineage = if is_unplaced { Some(Lineage::of(&desired.name, self.view)) } else { None };
+
+        // The rules are tried in order of precedence.
+        if let Some(lineage) = &lineage
+            && let Some(target) = self.target_by_data(desired, lineage)
         {
-            return TargetChoice::Nowhere(HoldReason::PinAway(node));
+            return target;
         }
         if let Some(target) = self.frozen_target(desired) {
             return target;
         }
-        let pin = fallback_host(self.view.gossip, desired)
-            .filter(|_| desired.intent.pin.is_some() || self.has_failed_start(desired))
-            .and_then(|pin| self.candidate(pin));
-        let needs_steward = self.needs_steward(desired.spec, &desired.name);
-        if let Some(pinned_candidate) = pin {
-            let is_eligible = if needs_steward {
-                self.rate_nodes(desired).iter().any(|rating| {
-                    rating.node == pinned_candidate.node && rating.excluded.is_empty()
-                })
-            } else {
-                exclusions_of(self.view, desired, pinned_candidate).is_empty()
-            };
-            if is_eligible {
-                return TargetChoice::Node(pinned_candidate.node);
-            }
-            if pinned_candidate.reachability == MemberReachability::Awaited {
-                return TargetChoice::Nowhere(HoldReason::Awaited(pinned_candidate.node));
-            }
+        if let Some(target) = self.target_by_preference(desired) {
+            return target;
         }
         if desired.spec.is_pinned() {
             let hold = desired.intent.pin.map_or(HoldReason::NoPin, HoldReason::PinAway);
             return TargetChoice::Nowhere(hold);
         }
-        if let Some(node) = lineage.as_ref().and_then(|data| self.first_folder_host(desired, data))
+
+        if let Some(lineage) = &lineage
+            && let Some(node) = self.first_folder_host(desired, lineage)
         {
             return TargetChoice::Node(node);
         }
-        if needs_steward {
+        if self.needs_steward(desired.spec, &desired.name) {
             return self.assigned_or_picked(desired, as_steward);
         }
-        let gossip = self.view.gossip;
-        let home = lineage.and_then(|lineage| self.candidate(lineage.home()?));
-        let mut homes = home.into_iter().chain(self.origin_of_stack(desired.spec));
-        if let Some(home) = homes.find(|home| exclusions_of(self.view, desired, home).is_empty()) {
-            return TargetChoice::Node(home.node);
+
+        let data_home = lineage.and_then(|lineage| self.candidate(lineage.home()?));
+        for home in [data_home, self.origin_of_stack(desired.spec)] {
+            if let Some(home) = home
+                && exclusions_of(self.view, desired, home).is_empty()
+            {
+                return TargetChoice::Node(home.node);
+            }
         }
-        let is_capable = |candidate: &&PlacementCandidate<'_>| {
-            excluding_failure(gossip, desired, candidate).is_none()
+
+        self.target_by_hashing(desired)
+    }
+
+    /// Returns the target that the agent's data dictates; `None` if the data leaves a choice.
+    fn target_by_data(
+        &self,
+        desired: &DesiredState<'_>,
+        lineage: &Lineage<'_>,
+    ) -> Option<TargetChoice> {
+        // Neither a drain nor a pin to another node may separate the agent from its data.
+        if let DataGate::Only(node) = lineage.gate() {
+            if let Some(holder) = self.candidate(node)
+                && excluding_failure(self.view.gossip, desired, holder).is_none()
+            {
+                return Some(TargetChoice::Node(node));
+            }
+            return Some(TargetChoice::Nowhere(HoldReason::LastSnapshot(node)));
+        }
+
+        let leaving_node = self.leaving_with(desired, lineage)?;
+        Some(TargetChoice::Nowhere(HoldReason::PinAway(leaving_node)))
+    }
+
+    /// Selects the agent's preferred node or, after a failed start, the node on which it last ran
+    /// well. Returns `None` unless that node is eligible or about to connect.
+    fn target_by_preference(&self, desired: &DesiredState<'_>) -> Option<TargetChoice> {
+        let node = fallback_host(self.view.gossip, desired)?;
+        if desired.intent.pin.is_none() && !self.has_failed_start(desired) {
+            return None;
+        }
+
+        let candidate = self.candidate(node)?;
+        let can_run = if self.needs_steward(desired.spec, &desired.name) {
+            is_eligible(&self.rate_nodes(desired), node)
+        } else {
+            exclusions_of(self.view, desired, candidate).is_empty()
+        };
+
+        if can_run {
+            Some(TargetChoice::Node(node))
+        } else if candidate.reachability == MemberReachability::Awaited {
+            Some(TargetChoice::Nowhere(HoldReason::Awaited(node)))
+        } else {
+            None
+        }
+    }
+
+    /// Selects one of the nodes that can run the agent by rendezvous hashing.
+    fn target_by_hashing(&self, desired: &DesiredState<'_>) -> TargetChoice {
+        let capable = self.candidates.iter().filter(|candidate| {
+            excluding_failure(self.view.gossip, desired, candidate).is_none()
                 && candidate.lacks(desired.spec).is_none()
                 && data_exclusion(self.view, &desired.name, desired.spec, candidate).is_none()
-        };
-        placement::best_node(
-            &desired.name,
-            desired.spec,
-            &desired.intent,
-            self.candidates.iter().filter(is_capable),
-        )
-        .map_or(TargetChoice::Nowhere(HoldReason::Nowhere), TargetChoice::Node)
+        });
+
+        match placement::best_node(&desired.name, desired.spec, &desired.intent, capable) {
+            Some(node) => TargetChoice::Node(node),
+            None => TargetChoice::Nowhere(HoldReason::Nowhere),
+        }
     }
 
     /// Returns the stationary computer that has applied the file of a stack. The router and other
     /// stacks expect its ports and networks there.
     fn origin_of_stack(&self, spec: &AgentSpec) -> Option<&PlacementCandidate<'_>> {
         let origin = self.candidate(spec.compose_project()?.home?)?;
-        (!origin.summary?.portable).then_some(origin)
+        if origin.summary?.portable { None } else { Some(origin) }
     }
 
     /// Returns the assigned node while it is eligible, or else the nodes among which the steward
@@ -357,23 +435,21 @@ impl DecisionInputs<'_> {
     fn assigned_or_picked(&self, desired: &DesiredState<'_>, as_steward: bool) -> TargetChoice {
         let ratings = self.rate_nodes(desired);
         if let Some(node) = self.assignment(desired) {
-            if ratings
-                .iter()
-                .any(|candidate| candidate.node == node && candidate.excluded.is_empty())
-            {
+            if is_eligible(&ratings, node) {
                 return TargetChoice::Node(node);
             }
-            if self
-                .candidate(node)
-                .is_some_and(|member| member.reachability == MemberReachability::Awaited)
+            if let Some(member) = self.candidate(node)
+                && member.reachability == MemberReachability::Awaited
             {
                 return TargetChoice::Nowhere(HoldReason::Awaited(node));
             }
         }
+
         let best = self.best_nodes(desired.spec, &ratings);
         if best.is_empty() {
             return TargetChoice::Nowhere(HoldReason::Nowhere);
         }
+
         match self.steward(desired.name.namespace()) {
             Some(node) if node == self.me || as_steward => TargetChoice::Assign(best),
             Some(node) => TargetChoice::Nowhere(HoldReason::Steward(node)),
@@ -383,23 +459,28 @@ impl DecisionInputs<'_> {
 
     /// Returns the best eligible node; all equally good nodes if the strategy is random.
     fn best_nodes(&self, spec: &AgentSpec, ratings: &[NodeRating]) -> Vec<NodeId> {
-        let has_room = |rating: &&NodeRating| {
-            rating.excluded.is_empty()
-                && self.candidate(rating.node).is_some_and(|candidate| {
-                    let max_agents = candidate.summary.map_or(0, |summary| summary.max_agents);
-                    candidate.agents.saturating_add(self.assignments.count(rating.node))
-                        < max_agents
-                })
-        };
-        let eligible: Vec<&NodeRating> = ratings.iter().filter(has_room).collect();
-        let tier = |rating: &NodeRating| (rating.replicas, rating.is_last_choice);
-        let best_tier = eligible.iter().map(|candidate| tier(candidate)).min();
-        let eligible = eligible.into_iter().filter(|candidate| Some(tier(candidate)) == best_tier);
+        let mut eligible: Vec<&NodeRating> = ratings
+            .iter()
+            .filter(|rating| rating.excluded.is_empty() && self.has_room_for_agent(rating.node))
+            .collect();
+        let best_tier = eligible.iter().map(|rating| rating.tier()).min();
+        eligible.retain(|rating| Some(rating.tier()) == best_tier);
+
         if spec.placement.strategy == PlacementStrategy::Random {
-            return eligible.map(|candidate| candidate.node).collect();
+            return eligible.iter().map(|rating| rating.node).collect();
         }
-        let best = eligible
-            .min_by_key(|candidate| Reverse((candidate.rating, candidate.score, candidate.node)));
-        best.map(|winner| winner.node).into_iter().collect()
+
+        match eligible.iter().max_by_key(|rated| (rated.rating, rated.score, rated.node)) {
+            Some(best) => vec![best.node],
+            None => Vec::new(),
+        }
+    }
+
+    /// Returns `true` if a node is below its limit of agents, including its pending assignments.
+    fn has_room_for_agent(&self, node: NodeId) -> bool {
+        let Some(candidate) = self.candidate(node) else { return false };
+
+        let max_agents = candidate.summary.map_or(0, |summary| summary.max_agents);
+        candidate.agents.saturating_add(self.assignments.count(node)) < max_agents
     }
 }

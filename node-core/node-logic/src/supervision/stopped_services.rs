@@ -1,6 +1,8 @@
 //! Services that a person has stopped, for the next start of their stack on any node.
 //!
-//! The host writes what it observes, so a start through the engine also ends such a stop.
+//! The stack's host publishes the set as a shared value, so that the services stay stopped after a
+//! move or a takeover. A restart of the whole stack discards the set. The host writes what it
+//! observes, so a service that is started directly through the container engine leaves the set too.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -20,10 +22,12 @@ use crate::{
 pub(crate) fn stopped_services(gossip: &GossipState, name: &Name) -> BTreeSet<String> {
     let value = gossip.shared().get(&SharedKey::StoppedServices(name.clone()));
     if let Some(SharedValue::StoppedServices(stopped)) = value
-        && desired_state(gossip, name).is_some_and(|it| last_restart(it.intent) == stopped.restart)
+        && let Some(desired) = desired_state(gossip, name)
+        && last_restart(desired.intent) == stopped.restart
     {
         return stopped.services.clone();
     }
+
     BTreeSet::new()
 }
 
@@ -36,17 +40,21 @@ pub(super) fn record(
 ) {
     let name = &hosted.spec.name;
     let Some(desired) = desired_state(gossip, name) else { return };
-    let restart = last_restart(desired.intent);
-    let is_current = hosted.status.generation >= restart
-        && (hosted.status.phase != AgentPhase::Stopping || hosted.restart_reason.is_none());
 
-    if is_current && services != stopped_services(gossip, name) {
+    let restart = last_restart(desired.intent);
+    let is_restarting =
+        hosted.status.phase == AgentPhase::Stopping && hosted.restart_reason.is_some();
+    if hosted.status.generation < restart || is_restarting {
+        return;
+    }
+
+    if services != stopped_services(gossip, name) {
         let value = SharedValue::StoppedServices(Arc::new(StoppedServices { restart, services }));
         out.write_shared(SharedKey::StoppedServices(name.clone()), value);
     }
 }
 
-/// Returns the generation of the latest restart that was no move.
+/// Returns the generation of the latest restart, not counting moves.
 fn last_restart(intent: Intent) -> u64 {
     intent.generation.saturating_sub(intent.moves)
 }

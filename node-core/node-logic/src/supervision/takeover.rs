@@ -1,4 +1,8 @@
 //! Takeover of agents from absent members, by evidence (S10).
+//!
+//! A member that this node cannot reach may still run its agents: perhaps this node has lost its
+//! own network, or has just started. Unless this node saw the member fail, it gives the member time
+//! to return before it starts those agents a second time.
 
 use std::time::Duration;
 
@@ -25,11 +29,14 @@ impl DecisionInputs<'_> {
     /// restarted or moved the agent since.
     #[must_use]
     pub fn absent_holder(&self, desired: &DesiredState<'_>) -> Option<NodeId> {
-        let reports = self.holders.all(&desired.name, self.view.gossip);
-        let instances = reports.filter(|(_, status)| status.phase != AgentPhase::Arriving);
-        let (node, status) = instances.max_by_key(|(node, status)| (status.epoch, *node))?;
+        let (node, status) = self
+            .holders
+            .all(&desired.name, self.view.gossip)
+            .filter(|(_, status)| status.phase != AgentPhase::Arriving)
+            .max_by_key(|(node, status)| (status.epoch, *node))?;
+
         let is_current = status.generation >= desired.intent.generation;
-        (is_current && !self.view.membership.is_present(node)).then_some(node)
+        if is_current && !self.view.membership.is_present(node) { Some(node) } else { None }
     }
 
     /// Returns the reason to wait for an absent member that may still run an agent. The agent has
@@ -47,13 +54,18 @@ impl DecisionInputs<'_> {
     #[must_use]
     pub fn wait_for_unseen_member(&self, desired: &DesiredState<'_>) -> Option<HoldReason> {
         let membership = self.view.membership;
-        let members = self.candidates.iter().map(|candidate| candidate.node);
-        let unseen_members = members.filter(|node| membership.state(*node) == PeerState::Unseen);
-        let wait = unseen_members
-            .filter(|node| !self.has_left(*node))
+        let wait = self
+            .candidates
+            .iter()
+            .map(|candidate| candidate.node)
+            .filter(|node| membership.state(*node) == PeerState::Unseen && !self.has_left(*node))
             .find_map(|node| self.return_wait(node))?;
-        let is_pinned = desired.spec.is_pinned();
-        (!is_pinned && !self.is_recent_request(desired) && !self.has_older_member()).then_some(wait)
+
+        if desired.spec.is_pinned() || self.is_recent_request(desired) || self.has_older_member() {
+            return None;
+        }
+
+        Some(wait)
     }
 
     /// Returns the reason to wait for the return of an absent member; `None` once its time has
@@ -61,6 +73,8 @@ impl DecisionInputs<'_> {
     fn return_wait(&self, node: NodeId) -> Option<HoldReason> {
         let now = self.view.now;
         let membership = self.view.membership;
+
+        // A computer that refuses connections is reachable, and its node does not run.
         if membership.is_refusing(now, node) {
             return None;
         }
@@ -73,23 +87,28 @@ impl DecisionInputs<'_> {
             && !self.view.is_portable(self.me);
         let wait = if is_unseen_laptop { PORTABLE_RETURN_TIME } else { Membership::RETURN_TIME };
         let left = (since + wait).since(now.at);
-        (!left.is_zero()).then_some(HoldReason::MayReturn { node, left })
+        if left.is_zero() { None } else { Some(HoldReason::MayReturn { node, left }) }
     }
 
     /// Returns `true` if a user asked for the agent after the start of this node.
     fn is_recent_request(&self, desired: &DesiredState<'_>) -> bool {
-        let names = [&desired.name, &desired.spec.name].into_iter();
-        let stamps = names.filter_map(|name| intent_stamp(self.view.gossip, name));
-        stamps.map(|stamp| stamp.wall).max() >= self.start_time_of(self.me)
+        // The request may name one replica, or the agent as a whole.
+        let requested_at = [&desired.name, &desired.spec.name]
+            .into_iter()
+            .filter_map(|name| intent_stamp(self.view.gossip, name))
+            .map(|stamp| stamp.wall)
+            .max();
+
+        requested_at >= self.start_time_of(self.me)
     }
 
     /// Returns `true` if a present member has run for longer than `Membership::RETURN_TIME`. Such a
     /// member knows the agents of the absent members.
     fn has_older_member(&self) -> bool {
-        let age =
-            |started: Wall| Duration::from_millis(self.view.now.wall.0.saturating_sub(started.0));
-        let mut starts = self.present_peers().filter_map(|node| self.start_time_of(node));
-        starts.any(|started| age(started) >= Membership::RETURN_TIME)
+        let now = self.view.now.wall;
+        self.present_peers()
+            .filter_map(|node| self.start_time_of(node))
+            .any(|started| now.since(started) >= Membership::RETURN_TIME)
     }
 
     /// Returns `true` if a present member reports that `node` has left or sleeps.
@@ -102,8 +121,10 @@ impl DecisionInputs<'_> {
     }
 
     fn present_peers(&self) -> impl Iterator<Item = NodeId> {
-        let members = self.candidates.iter().map(|candidate| candidate.node);
-        members.filter(|node| *node != self.me && self.view.membership.is_present(*node))
+        self.candidates
+            .iter()
+            .map(|candidate| candidate.node)
+            .filter(|node| *node != self.me && self.view.membership.is_present(*node))
     }
 
     fn start_time_of(&self, node: NodeId) -> Option<Wall> {

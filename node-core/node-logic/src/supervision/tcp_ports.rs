@@ -1,16 +1,15 @@
-//! TCP ports of agents: their numbers, and the listeners of this node, also those for the local
-//! network.
+//! Chooses the TCP port numbers of agents, and decides at which of them this node listens.
 //!
 //! Clients know an agent by the port number alone, so a number belongs to a single agent of the
 //! cluster. The program listens at the number on its node; every other node listens there on its
-//! behalf. Nodes on the same computer share the port numbers, so a listener of one node would keep
-//! the program on another node from listening.
+//! behalf. Nodes on the same computer (*neighbours*) share the port numbers, so a listener of one
+//! node would keep the program on another node from listening.
 //!
 //! A listener takes the place of any local server with that number. A node that runs only its own
 //! programs therefore listens for the agents of others only if it has the label `tcp-NUMBER`.
 //!
-//! On the computer that runs a stack, the engine has the numbers of its bindings, and the node has
-//! no listener at them.
+//! On the computer that runs a stack, the container engine listens at the ports that the stack
+//! publishes (its *bindings*), so the node leaves those numbers alone.
 
 mod entrance;
 
@@ -18,8 +17,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
     agent::{
-        AgentPhase, AgentSpec, BindingProtocol, Port, PortBinding, PortProtocol, ProgramPolicy,
-        Runtime, RuntimeKind, ServiceNetwork, SpecError,
+        AgentPhase, AgentSpec, BindingProtocol, Port, PortProtocol, ProgramPolicy, Runtime,
+        RuntimeKind, ServiceNetwork, SpecError,
     },
     certificate::Role,
     ids::{Name, NodeId},
@@ -58,23 +57,28 @@ struct ListenerConsent {
 impl ListenerConsent {
     fn of(me: NodeId, view: LocalView<'_>) -> Self {
         let Some(summary) = summary_of(view.gossip, me) else { return Self::default() };
-        let requested_port = |key: &String| key.strip_prefix(LABEL_PREFIX)?.parse::<u16>().ok();
+        let requested = summary
+            .labels
+            .keys()
+            .filter_map(|key| key.strip_prefix(LABEL_PREFIX)?.parse::<u16>().ok())
+            .collect();
+
         Self {
             may_call: view.roster.role(me) >= Some(Role::Worker),
             is_portable: summary.portable,
             programs: summary.programs,
-            requested: summary.labels.keys().filter_map(requested_port).collect(),
+            requested,
         }
     }
 }
 
-/// Ports at which this node accepts connections for agents of different nodes.
+/// Ports at which this node accepts connections on behalf of agents.
 #[derive(Debug, Default)]
 pub(super) struct TcpPorts {
     /// Specifications with a port at which other nodes listen, or with a further
     /// address. While this set is empty, `update` opens no port.
     pub(super) specs: BTreeSet<Name>,
-    /// Open ports, as last published.
+    /// Ports open on loopback, as last published.
     open: BTreeMap<u16, Name>,
     /// Ports open for the containers of this node, as last published.
     for_containers: BTreeMap<u16, Name>,
@@ -87,8 +91,12 @@ pub(super) struct TcpPorts {
 impl TcpPorts {
     /// Records a specification, or its removal.
     pub(super) fn record_spec(&mut self, name: &Name, spec: Option<&AgentSpec>) {
-        let is_served = |port: &Port| has_further_address(port) || port.tcp_number().is_some();
-        if spec.is_some_and(|spec| spec.ports.iter().any(is_served)) {
+        if let Some(spec) = spec
+            && spec
+                .ports
+                .iter()
+                .any(|port| has_further_address(port) || port.tcp_number().is_some())
+        {
             self.specs.insert(name.clone());
         } else {
             self.specs.remove(name);
@@ -104,43 +112,39 @@ impl TcpPorts {
     pub(super) fn close(&mut self, spec: &AgentSpec, out: &mut Outbox) {
         self.close_bindings(spec, out);
 
-        let is_unused_by_program = |number: &u16, _: &mut Name| {
-            loopback_ports(spec).all(|(program_port, _)| program_port != *number)
-        };
-        let old_count = self.open.len();
-        self.open.retain(is_unused_by_program);
-        if self.open.len() < old_count {
+        let is_used = |number: u16| loopback_ports(spec).any(|(used, _)| used == number);
+        if remove_ports(&mut self.open, is_used) {
             out.effect(Effect::Listen(self.open.clone()));
         }
+
         if is_published_by_engine(spec) {
             return;
         }
-        let old_count = self.for_containers.len();
-        self.for_containers.retain(is_unused_by_program);
-        if self.for_containers.len() < old_count {
+
+        // Unlike the engine, a program may listen at all addresses of this computer.
+        if remove_ports(&mut self.for_containers, is_used) {
             out.effect(Effect::ListenForContainers(self.for_containers.clone()));
         }
-        let old_count = self.entrance.lan_tcp.len();
-        self.entrance.lan_tcp.retain(is_unused_by_program);
-        if self.entrance.lan_tcp.len() < old_count {
+        if remove_ports(&mut self.entrance.lan_tcp, is_used) {
             out.effect(Effect::Serve(Box::new(self.entrance.clone())));
         }
     }
 
     /// Closes all listeners at the numbers that the engine is about to publish.
     fn close_bindings(&mut self, spec: &AgentSpec, out: &mut Outbox) {
-        let close = |ports: &mut BTreeMap<u16, Name>| {
-            ports.extract_if(.., |number, _| spec.binds(*number)).count() > 0
-        };
+        let is_bound = |number: u16| spec.binds(number);
 
-        if close(&mut self.open) {
+        if remove_ports(&mut self.open, is_bound) {
             out.effect(Effect::Listen(self.open.clone()));
         }
-        if close(&mut self.for_containers) {
+        if remove_ports(&mut self.for_containers, is_bound) {
             out.effect(Effect::ListenForContainers(self.for_containers.clone()));
         }
-        let Entrance { published, lan_published, lan_tcp, .. } = &mut self.entrance;
-        if [published, lan_published, lan_tcp].map(close).contains(&true) {
+
+        let mut entrance_changed = remove_ports(&mut self.entrance.published, is_bound);
+        entrance_changed |= remove_ports(&mut self.entrance.lan_published, is_bound);
+        entrance_changed |= remove_ports(&mut self.entrance.lan_tcp, is_bound);
+        if entrance_changed {
             out.effect(Effect::Serve(Box::new(self.entrance.clone())));
         }
     }
@@ -159,46 +163,20 @@ impl TcpPorts {
         if self.specs.is_empty() && is_closed {
             return;
         }
-        let gossip = view.gossip;
+
         let neighbours = neighbours(me, view);
-        // An agent that has no node yet may start on a neighbour at any moment, so it counts as
-        // remote only if this node has no neighbours.
-        let is_elsewhere = |name: Name| {
-            let holder = holders.holder(&name, view);
-            holder.map_or(neighbours.is_empty(), |(node, _)| !neighbours.contains(&node))
-        };
-        let local_ports = hosted.values().flat_map(|hosted| loopback_ports(&hosted.spec));
-        let mut local_ports: BTreeSet<u16> = local_ports.map(|(number, _)| number).collect();
-        let bindings = || hosted.values().flat_map(|hosted| hosted.spec.bindings());
-        let tcp_bindings = bindings().filter(|binding| binding.protocol == BindingProtocol::Tcp);
-        local_ports
-            .extend(tcp_bindings.flat_map(PortBinding::pairs).filter_map(|(number, _)| number));
-        let should_run =
-            |name: Name| desired_state(gossip, &name).is_some_and(|desired| desired.intent.run);
-        // Two partitions may have assigned the same number. The first name then wins on every node.
-        let specs = self.specs.iter().rev().filter_map(|name| spec_of(gossip, name));
-        let mut open: BTreeMap<u16, Name> = specs
-            .filter(|spec| spec.instances().any(should_run) && spec.instances().all(is_elsewhere))
-            .flat_map(|spec| {
-                let numbers = spec.ports.iter().filter_map(Port::tcp_number);
-                numbers.map(move |number| (number, spec.name.clone()))
-            })
-            .filter(|(number, _)| !local_ports.contains(number))
-            .collect();
-        let mut for_containers = open.clone();
-        for hosted in hosted.values().filter(|hosted| !is_starting_program(hosted)) {
-            let numbers = hosted.spec.ports.iter().filter_map(Port::tcp_number);
-            for_containers.extend(numbers.map(|number| (number, hosted.spec.name.clone())));
-        }
-        // Containers reach a binding by themselves, unless it is on loopback.
-        for binding in bindings().filter(|it| it.address.is_none_or(|ip| !ip.is_loopback())) {
-            for_containers.retain(|number, _| !binding.takes(*number));
-        }
+        let local_ports = ports_in_use(hosted);
+        let site = NodeSite { me, neighbours: &neighbours, local_ports: &local_ports };
+        let mut open = self.ports_of_remote_agents(site, holders, view);
+        let for_containers = ports_for_containers(&open, hosted);
+
+        // A listener on loopback displaces any local server, so it needs the consent of this node.
         self.consent = ListenerConsent::of(me, view);
         let ListenerConsent { may_call, requested, .. } = &self.consent;
         open.retain(|number, name| {
-            *may_call && (requested.contains(number) || would_run_here(name, me, gossip))
+            *may_call && (requested.contains(number) || would_run_here(name, me, view.gossip))
         });
+
         if open != self.open {
             self.open.clone_from(&open);
             out.effect(Effect::Listen(open));
@@ -207,16 +185,101 @@ impl TcpPorts {
             self.for_containers.clone_from(&for_containers);
             out.effect(Effect::ListenForContainers(for_containers));
         }
-        let site = NodeSite { me, neighbours: &neighbours, local_ports: &local_ports };
         self.update_entrance(site, holders, view, out);
     }
+
+    /// Returns the ports of the agents that should run and have no instance on this computer.
+    fn ports_of_remote_agents(
+        &self,
+        site: NodeSite<'_>,
+        holders: &ReportingNodes,
+        view: LocalView<'_>,
+    ) -> BTreeMap<u16, Name> {
+        let mut ports = BTreeMap::new();
+
+        // Two partitions may have assigned the same number. With the reverse order, the first name
+        // then wins on every node.
+        for name in self.specs.iter().rev() {
+            let Some(spec) = spec_of(view.gossip, name) else { continue };
+            if !should_any_instance_run(spec, view.gossip) {
+                continue;
+            }
+
+            let is_remote =
+                spec.instances().all(|instance| match holders.holder(&instance, view) {
+                    Some((node, _)) => !site.neighbours.contains(&node),
+                    // An instance that has no node yet may start on a neighbour at any moment.
+                    None => site.neighbours.is_empty(),
+                });
+            if !is_remote {
+                continue;
+            }
+
+            for number in spec.ports.iter().filter_map(Port::tcp_number) {
+                if !site.local_ports.contains(&number) {
+                    ports.insert(number, spec.name.clone());
+                }
+            }
+        }
+
+        ports
+    }
+}
+
+/// Removes the ports whose numbers are taken. Returns `true` if there were any.
+fn remove_ports(ports: &mut BTreeMap<u16, Name>, is_taken: impl Fn(u16) -> bool) -> bool {
+    let old_count = ports.len();
+    ports.retain(|number, _| !is_taken(*number));
+    ports.len() < old_count
+}
+
+/// Returns the numbers at which the agents of this node listen, directly or through the engine.
+fn ports_in_use(hosted: &BTreeMap<Name, HostedAgent>) -> BTreeSet<u16> {
+    let mut numbers = BTreeSet::new();
+    for agent in hosted.values() {
+        numbers.extend(loopback_ports(&agent.spec).map(|(number, _)| number));
+        for binding in agent.spec.bindings() {
+            if binding.protocol == BindingProtocol::Tcp {
+                numbers.extend(binding.pairs().filter_map(|(number, _)| number));
+            }
+        }
+    }
+
+    numbers
+}
+
+/// Returns the ports through which the containers of this node reach remote and hosted agents.
+fn ports_for_containers(
+    remote_ports: &BTreeMap<u16, Name>,
+    hosted: &BTreeMap<Name, HostedAgent>,
+) -> BTreeMap<u16, Name> {
+    let mut ports = remote_ports.clone();
+    for agent in hosted.values().filter(|agent| !is_starting_program(agent)) {
+        for number in agent.spec.ports.iter().filter_map(Port::tcp_number) {
+            ports.insert(number, agent.spec.name.clone());
+        }
+    }
+
+    // Containers reach a binding by themselves, unless it is on loopback.
+    for binding in hosted.values().flat_map(|agent| agent.spec.bindings()) {
+        if binding.address.is_none_or(|ip| !ip.is_loopback()) {
+            ports.retain(|number, _| !binding.takes(*number));
+        }
+    }
+
+    ports
+}
+
+fn should_any_instance_run(spec: &AgentSpec, gossip: &GossipState) -> bool {
+    spec.instances()
+        .any(|name| desired_state(gossip, &name).is_some_and(|desired| desired.intent.run))
 }
 
 /// Returns `true` if the owner of the node `me` allows the program of the agent `name`.
 fn would_run_here(name: &Name, me: NodeId, gossip: &GossipState) -> bool {
-    let Some((spec, summary)) = spec_of(gossip, name).zip(summary_of(gossip, me)) else {
-        return false;
-    };
+    let Some(spec) = spec_of(gossip, name) else { return false };
+    let Some(summary) = summary_of(gossip, me) else { return false };
+
     spec.instances().any(|instance| {
         desired_state(gossip, &instance)
             .is_some_and(|desired| is_permitted(desired.spec, &desired.intent, me, summary))
@@ -252,14 +315,13 @@ pub(crate) fn moves_by_hand_off(
     to: NodeId,
     view: LocalView<'_>,
 ) -> bool {
-    let status = status_of(view.gossip, from, name);
-    let Some((desired, status)) = desired_state(view.gossip, name).zip(status) else {
-        return false;
-    };
+    let Some(status) = status_of(view.gossip, from, name) else { return false };
+    let Some(desired) = desired_state(view.gossip, name) else { return false };
+
     let has_state = desired.spec.hands_over_state();
     match status.phase {
         AgentPhase::Running | AgentPhase::Migrating => {
-            has_state || desired.spec.may_overlap() && neighbours(to, view).is_empty()
+            has_state || (desired.spec.may_overlap() && neighbours(to, view).is_empty())
         }
         // Without a state, a start elsewhere loses nothing.
         AgentPhase::Starting => has_state,
@@ -274,19 +336,28 @@ pub(crate) fn moves_by_hand_off(
 /// Returns the other present nodes on the computer of `me`, which have exactly the same addresses.
 /// Different computers may share single addresses, such as those of bridges.
 fn neighbours(me: NodeId, view: LocalView<'_>) -> BTreeSet<NodeId> {
-    let hosts = |node| hosts_of(summary_of(view.gossip, node));
-    let own_hosts: BTreeSet<&str> = hosts(me).collect();
+    let own_hosts: BTreeSet<&str> = hosts_of(summary_of(view.gossip, me)).collect();
     if own_hosts.is_empty() {
         return BTreeSet::new();
     }
-    // Avoids building a set per node, because a cluster with waiting agents runs this for each load
-    // sample.
-    let is_equal = |node: &NodeId| {
-        hosts(*node).all(|host| own_hosts.contains(host))
-            && own_hosts.iter().all(|address| hosts(*node).any(|host| host == *address))
-    };
-    let peers = view.roster.iter().map(|(node, _)| node).filter(|node| *node != me);
-    peers.filter(|node| view.membership.is_present(*node) && is_equal(node)).collect()
+
+    let mut neighbours = BTreeSet::new();
+    for (node, _) in view.roster.iter() {
+        if node == me || !view.membership.is_present(node) {
+            continue;
+        }
+
+        // The comparison builds no set per node, because a cluster with waiting agents runs it for
+        // each load sample.
+        let summary = summary_of(view.gossip, node);
+        let has_same_hosts = hosts_of(summary).all(|host| own_hosts.contains(host))
+            && own_hosts.iter().all(|own| hosts_of(summary).any(|host| host == *own));
+        if has_same_hosts {
+            neighbours.insert(node);
+        }
+    }
+
+    neighbours
 }
 
 /// Returns `true` if `me` opens the ports that all nodes of its computer share.
@@ -294,7 +365,7 @@ pub(crate) fn is_first_on_computer(me: NodeId, view: LocalView<'_>) -> bool {
     neighbours(me, view).first().is_none_or(|neighbour| me < *neighbour)
 }
 
-/// Iterates over the addresses of a node's fabric without their ports.
+/// Iterates over the addresses at which members reach a node, without their ports.
 fn hosts_of(summary: Option<&NodeSummary>) -> impl Iterator<Item = &str> {
     let addresses = summary.into_iter().flat_map(|summary| &summary.addresses);
     addresses.filter_map(|address| Some(address.split_once("/tcp/")?.0))
@@ -318,44 +389,66 @@ pub(super) fn choose_numbers(
     gossip: &GossipState,
 ) -> Result<(), SpecError> {
     let published_numbers = check_claims(spec, gossip)?;
-    let is_tcp = |port: &Port| port.protocol == PortProtocol::Tcp;
     if !spec.ports.iter().any(|port| port.number.is_some() || is_tcp(port)) {
         return Ok(());
     }
-    let mut taken_ports: Vec<(u16, &Port, &Name)> = Vec::new();
-    for other_spec in agent_specs(gossip).filter(|other_spec| other_spec.name != spec.name) {
-        let owner = &other_spec.name;
-        let ports = loopback_ports(other_spec);
-        let ports = ports.filter(|(number, _)| !spec.may_share_port(other_spec, *number));
-        taken_ports.extend(ports.map(|(number, port)| (number, port, owner)));
-    }
-    for (wanted_number, port) in loopback_ports(spec) {
-        // HTTP ports are reached by name, so agents on different nodes may share a number.
-        let clash = taken_ports.iter().find(|(number, other_port, _)| {
-            wanted_number == *number && (is_tcp(port) || is_tcp(other_port))
-        });
-        if let Some((number, _, owner)) = clash {
-            return Err(SpecError::PortTaken { number: *number, owner: (*owner).clone() });
+
+    let taken_ports = ports_of_other_agents(spec, gossip);
+    for (number, port) in loopback_ports(spec) {
+        for taken in &taken_ports {
+            // HTTP ports are reached by name, so agents on different nodes may share a number.
+            if taken.number == number && (is_tcp(port) || taken.is_tcp) {
+                return Err(SpecError::PortTaken { number, owner: taken.owner.clone() });
+            }
         }
     }
-    let AgentSpec { name, ports, .. } = spec;
-    let mut used_numbers: BTreeSet<u16> = taken_ports.iter().map(|(number, ..)| *number).collect();
-    used_numbers.extend(ports.iter().filter_map(|port| port.number));
+
+    let mut used_numbers: BTreeSet<u16> = taken_ports.iter().map(|taken| taken.number).collect();
+    used_numbers.extend(spec.ports.iter().filter_map(|port| port.number));
     used_numbers.extend(published_numbers);
-    for port in ports.iter_mut().filter(|port| is_tcp(port) && port.number.is_none()) {
-        let old_port =
-            old_spec.and_then(|spec| spec.ports.iter().find(|old_port| old_port.name == port.name));
-        let old_number = old_port.and_then(Port::tcp_number);
-        let mut numbers = old_number.into_iter().chain(numbers_for(name, &port.name));
-        let number =
-            numbers.find(|number| !used_numbers.contains(number)).ok_or(SpecError::Needs {
+
+    for port in spec.ports.iter_mut().filter(|port| is_tcp(port) && port.number.is_none()) {
+        let old_number = old_spec
+            .and_then(|old| old.ports.iter().find(|old_port| old_port.name == port.name))
+            .and_then(Port::tcp_number);
+        let mut candidates = old_number.into_iter().chain(numbers_for(&spec.name, &port.name));
+        let Some(number) = candidates.find(|number| !used_numbers.contains(number)) else {
+            return Err(SpecError::Needs {
                 field: "ports.number",
                 needs: "a stated value: all numbers from 20000 to 29999 are in use",
-            })?;
+            });
+        };
+
         used_numbers.insert(number);
         port.number = Some(number);
     }
+
     Ok(())
+}
+
+/// Port number that another agent uses.
+struct TakenPort<'a> {
+    number: u16,
+    is_tcp: bool,
+    owner: &'a Name,
+}
+
+/// Returns the loopback ports of the other agents, except the ports that `spec` may share.
+fn ports_of_other_agents<'a>(spec: &AgentSpec, gossip: &'a GossipState) -> Vec<TakenPort<'a>> {
+    let mut taken = Vec::new();
+    for other in agent_specs(gossip).filter(|other| other.name != spec.name) {
+        for (number, port) in loopback_ports(other) {
+            if !spec.may_share_port(other, number) {
+                taken.push(TakenPort { number, is_tcp: is_tcp(port), owner: &other.name });
+            }
+        }
+    }
+
+    taken
+}
+
+fn is_tcp(port: &Port) -> bool {
+    port.protocol == PortProtocol::Tcp
 }
 
 /// Returns all numbers of the range, starting at a hash of the agent and the port, so that two

@@ -1,4 +1,9 @@
 //! State of an update, as every node derives it from the shared values.
+//!
+//! An update moves an agent to a new version of its specification. Each instance has to pass a
+//! *trial* by running for a few seconds, and its host publishes the pass or the failure. After a
+//! failure, the previous version (the *fallback*) takes effect again, and the changes that the
+//! failed trial made to the agent's data are undone.
 
 use std::{sync::Arc, time::Duration};
 
@@ -28,6 +33,7 @@ pub const TRIAL_TIME: Duration = Duration::from_secs(5);
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Update<'a> {
     gossip: &'a GossipState,
+    /// Stamp (time and writer) of the update's record. Passes and failures refer to it.
     pub(crate) id: Stamp,
     /// New specification, also after a failure.
     pub(crate) spec: &'a Arc<AgentSpec>,
@@ -35,15 +41,22 @@ pub(crate) struct Update<'a> {
 }
 
 impl<'a> Update<'a> {
-    /// Returns the update under the name of a specification; `None` if that was written without one.
+    /// Returns the update that introduced the latest specification of `name`; `None` if that
+    /// specification was written without an update.
     pub(crate) fn of(gossip: &'a GossipState, name: &Name) -> Option<Self> {
         let key = SharedKey::Update(name.clone());
         let SharedValue::Update(record) = gossip.shared().get(&key)? else { return None };
         let id = gossip.shared().stamp(&key)?;
         let (written, spec) = written_spec(gossip, name)?;
-        // The two values may arrive in either order, and each may outlast the other.
+
+        // The record and the specification may arrive in either order, and each may outlast the
+        // other. They belong together if the same node wrote the record after the specification.
         let belongs_to_spec = written.node == id.node && record.replaces < written && written < id;
-        belongs_to_spec.then_some(Self { gossip, id, spec, record: **record })
+        if !belongs_to_spec {
+            return None;
+        }
+
+        Some(Self { gossip, id, spec, record: **record })
     }
 
     /// Returns the version that takes effect again if the update fails.
@@ -54,15 +67,21 @@ impl<'a> Update<'a> {
 
     /// Returns the failure of the update.
     ///
-    /// The failure of an instance that has also passed does not count. It comes from a node that was
-    /// cut off during the trial, and must not undo what the agent has done elsewhere since. The
+    /// The failure of an instance that has also passed does not count. It comes from a node that
+    /// was cut off during the trial, and must not undo what the agent has done elsewhere since. The
     /// exception is [`UpdateFailure::overrides_pass`].
     pub(crate) fn failure(&self) -> Option<&'a UpdateFailure> {
         let value = self.gossip.shared().get(&SharedKey::UpdateFailure(self.spec.name.clone()))?;
         let SharedValue::UpdateFailure(failure) = value else { return None };
-        let counts = failure.of == self.id
-            && (failure.overrides_pass || !self.has_passed(&failure.instance));
-        (counts && self.fallback().is_some()).then_some(&**failure)
+        if failure.of != self.id {
+            return None;
+        }
+        if !failure.overrides_pass && self.has_passed(&failure.instance) {
+            return None;
+        }
+
+        // Without a version to return to, the new version stays in effect.
+        if self.fallback().is_some() { Some(&**failure) } else { None }
     }
 
     /// Returns `true` if an instance has passed its trial.
@@ -85,12 +104,16 @@ impl<'a> Update<'a> {
         if !self.has_trial() {
             return Vec::new();
         }
-        let is_stopped = |instance: &Name| {
-            *instance != self.spec.name
-                && intent_of(self.gossip, instance).is_some_and(|intent| !intent.run)
-        };
-        let instances = self.spec.instances();
-        instances.filter(|instance| !self.has_passed(instance) && !is_stopped(instance)).collect()
+
+        self.spec
+            .instances()
+            .filter(|instance| !self.has_passed(instance) && !self.is_stopped_replica(instance))
+            .collect()
+    }
+
+    fn is_stopped_replica(&self, instance: &Name) -> bool {
+        let is_replica = *instance != self.spec.name;
+        is_replica && intent_of(self.gossip, instance).is_some_and(|intent| !intent.run)
     }
 
     /// Returns `true` if the new version has replaced the fallback for good.
@@ -100,53 +123,64 @@ impl<'a> Update<'a> {
 
     /// Returns [`UpdateRecord::unfinished_since`] of the update that follows this one.
     pub(super) fn unfinished_since(&self) -> Option<Stamp> {
-        self.record.unfinished_since.or_else(|| (!self.is_complete()).then_some(self.id))
+        match self.record.unfinished_since {
+            Some(since) => Some(since),
+            None if self.is_complete() => None,
+            None => Some(self.id),
+        }
     }
 
-    /// States what the start of an instance does to its data: begin a trial, or undo one.
+    /// Records in `start` whether the instance begins a trial, and whether it first undoes the
+    /// changes that an earlier trial made to its data.
     pub(crate) fn prepare_data(&self, now: Wall, instance: &Name, start: &mut DataStart) {
         let marked_by = start.snapshot.as_ref().and_then(|snapshot| snapshot.trial);
         start.undoes_trial = marked_by.is_some_and(|trial| self.undoes(instance, trial.update));
-        start.trial = self.is_on_trial(instance).then_some(self.id);
+
+        let is_on_trial = self.is_on_trial(instance);
+        start.trial = if is_on_trial { Some(self.id) } else { None };
 
         // The fallback never ran on files that were replaced after the update, as by a rollback.
         let is_replaced = replacement_of(self.gossip, instance).is_some_and(|(stamp, record)| {
             stamp > self.id && matches!(record, ReplacementRecord::Done { .. })
         });
-        start.before_update = start.trial.filter(|_| !is_replaced).and_then(|_| self.label(now));
+        start.before_update = if is_on_trial && !is_replaced { self.label(now) } else { None };
     }
 
-    /// Labels the data of a start after the trial, if the fallback wrote it: on a former holder that
-    /// was asleep or cut off during the update.
+    /// Labels the data as written by the fallback, although the trial is already over.
+    ///
+    /// Such data comes from a former holder of the folder that was asleep or cut off during the
+    /// update.
     pub(crate) fn label_late_data(&self, now: Wall, lineage: &Lineage<'_>, start: &mut DataStart) {
-        let ways_back = lineage.present().flat_map(|(_, record)| &record.ways_back);
-        let first_term = ways_back
+        // Find the first term of the data folder in which the new version ran.
+        let first_term = lineage
+            .present()
+            .flat_map(|(_, record)| &record.ways_back)
             .filter(|snapshot| snapshot.version.set == start.set)
             .filter_map(|snapshot| snapshot.before_update)
             .filter(|label| label.last == self.record.fallback && label.at >= self.id.wall)
             .map(|label| label.term)
             .min();
 
-        let is_late = start.snapshot.as_ref().is_some_and(|snapshot| {
-            Some(snapshot.term) < first_term
-                && snapshot.trial.is_none()
-                && snapshot.before_update.is_none()
-        });
-        if is_late && start.trial.is_none() && self.failure().is_none() {
+        let Some(snapshot) = &start.snapshot else { return };
+        let predates_update = first_term.is_some_and(|term| snapshot.term < term);
+        let is_unmarked = snapshot.trial.is_none() && snapshot.before_update.is_none();
+        if predates_update && is_unmarked && start.trial.is_none() && self.failure().is_none() {
             start.before_update = self.label(now);
         }
     }
 
-    /// Returns the label of the data that the fallback leaves. It also names the versions from which
-    /// the fallback was reached without a restart.
+    /// Returns the label for the data that the fallback leaves behind. The label also covers the
+    /// earlier versions from which the fallback was reached without a restart.
     fn label(&self, now: Wall) -> Option<BeforeUpdate> {
         let last = self.fallback()?;
+
         let mut first = last;
         for version in stored_versions(self.gossip, &self.spec.name).into_iter().rev() {
             if first.previous == Some(version.number) && !needs_restart(version.spec, first.spec) {
                 first = version;
             }
         }
+
         Some(BeforeUpdate {
             first: first.number,
             last: last.number,
@@ -163,6 +197,8 @@ impl<'a> Update<'a> {
         if trial == self.id {
             return self.failure().is_some();
         }
+
+        // The trial belongs to another update, which this one may have superseded before its end.
         self.record.unfinished_since.is_some_and(|since| (since..self.id).contains(&trial))
     }
 
@@ -195,8 +231,11 @@ impl FailedTrial {
     /// Ends the update on all nodes.
     pub(crate) fn publish(self, out: &mut Outbox) {
         let Self { agent, failure } = self;
-        let (name, reason) = (failure.instance.clone(), failure.reason.clone());
-        out.event(EventKind::AgentUpdateFailed { name, reason });
+        out.event(EventKind::AgentUpdateFailed {
+            name: failure.instance.clone(),
+            reason: failure.reason.clone(),
+        });
+
         let value = SharedValue::UpdateFailure(Arc::new(failure));
         out.write_shared(SharedKey::UpdateFailure(agent), value);
     }
@@ -208,17 +247,17 @@ fn last_pass(gossip: &GossipState, instance: &Name) -> Option<Stamp> {
     if let SharedValue::UpdatePass(update) = value { Some(**update) } else { None }
 }
 
-/// Returns `true` once the changes of an instance during the update `trial` can no longer be undone.
+/// Returns `true` once an instance's changes during the update `trial` can no longer be undone.
 ///
-/// Its own pass decides, because another replica may fail its trial days later.
+/// Only the instance's own pass counts, because another replica may fail its trial days later.
 pub(crate) fn is_data_final(gossip: &GossipState, instance: &Name, trial: Stamp) -> bool {
     last_pass(gossip, instance) >= Some(trial)
 }
 
-/// Returns `true` unless an instance of `running` serves as one of `wanted`.
+/// Returns `true` if an instance of `running` has to restart in order to follow `wanted`.
 ///
-/// Only nodes read the number of replicas, the placement and the restart rule. A first digest names
-/// the image that runs already.
+/// The number of replicas, the placement and the restart rule may differ, because only nodes read
+/// them. Adding a first digest needs no restart either, because it names the image that runs.
 #[must_use]
 pub fn needs_restart(running: &AgentSpec, wanted: &AgentSpec) -> bool {
     let mut adjusted = AgentSpec {
@@ -230,11 +269,12 @@ pub fn needs_restart(running: &AgentSpec, wanted: &AgentSpec) -> bool {
     };
     adjusted.runtime.align_images(&wanted.runtime);
     adjusted.set_document(wanted.document().cloned());
+
     adjusted != *wanted || running.secret_changes() != wanted.secret_changes()
 }
 
-/// Returns `true` if an instance may run beside another one of its agent on the same node. Two such
-/// instances would share the fixed port numbers, and the volumes.
+/// Returns `true` if two instances of an agent may run on the same node. They would share any fixed
+/// port numbers and volumes, so the agent must have neither.
 pub(super) fn may_share_node(spec: &AgentSpec) -> bool {
     let shares_no_files = match &spec.runtime {
         Runtime::Program(_) => true,

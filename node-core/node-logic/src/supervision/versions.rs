@@ -1,4 +1,8 @@
 //! Versions of a specification: the history, and the writes that add to it.
+//!
+//! The history of an agent has a fixed number of *slots*, each a shared value with one version. A
+//! new version takes a free slot, or evicts the oldest version. The *fallback*, to which a failed
+//! update returns, is never evicted.
 
 use std::sync::Arc;
 
@@ -41,18 +45,21 @@ pub(super) fn written_spec<'a>(
 
 /// Returns the versions in the slots of the history, oldest first.
 pub(super) fn stored_versions<'a>(gossip: &'a GossipState, name: &Name) -> Vec<KnownVersion<'a>> {
-    let read = |slot: u8| {
+    let mut versions = Vec::new();
+    for slot in 0..SpecVersion::CAPACITY {
         let key = SharedKey::SpecVersion(name.clone(), slot);
-        let SharedValue::SpecVersion(version) = gossip.shared().get(&key)? else { return None };
-        Some(KnownVersion {
+        let Some(SharedValue::SpecVersion(version)) = gossip.shared().get(&key) else { continue };
+        let Some(written) = gossip.shared().stamp(&key) else { continue };
+
+        versions.push(KnownVersion {
             slot: Some(slot),
-            written: gossip.shared().stamp(&key)?,
+            written,
             number: version.number,
             previous: version.previous,
             spec: &version.spec,
-        })
-    };
-    let mut versions: Vec<_> = (0..SpecVersion::CAPACITY).filter_map(read).collect();
+        });
+    }
+
     versions.sort_by_key(|version| (version.number, version.written));
     versions
 }
@@ -61,38 +68,51 @@ pub(super) fn stored_versions<'a>(gossip: &'a GossipState, name: &Name) -> Vec<K
 pub(crate) fn versions_of<'a>(gossip: &'a GossipState, name: &Name) -> Vec<KnownVersion<'a>> {
     let Some((written, spec)) = written_spec(gossip, name) else { return Vec::new() };
     let mut versions = stored_versions(gossip, name);
+
     let last = versions.last().copied();
-    if last.is_none_or(|last| last.written.node != written.node || last.spec != spec) {
+    let is_recorded =
+        last.is_some_and(|last| last.written.node == written.node && last.spec == spec);
+    if !is_recorded {
         let previous = last.map(|last| last.number);
         let number = previous.unwrap_or(0).saturating_add(1);
         versions.push(KnownVersion { slot: None, written, number, previous, spec });
     }
+
     versions
 }
 
 /// Returns the version to which the next update of an agent falls back, if `actor` writes it.
 ///
 /// A version that the history lacks is added under the signature of `actor`. That must not turn the
-/// program of another user into one of `actor`.
+/// program of another user into a program of `actor`.
 pub(super) fn next_fallback<'a>(
     gossip: &'a GossipState,
     name: &Name,
     actor: NodeId,
 ) -> Option<KnownVersion<'a>> {
-    let unfinished = Update::of(gossip, name).filter(|update| !update.is_complete());
-    let fallback = unfinished.and_then(|update| update.fallback());
-    fallback.or_else(|| versions_of(gossip, name).pop()).filter(|version| {
-        version.slot.is_some()
-            || version.written.node == actor
-            || version.spec.runtime.kind() == RuntimeKind::Builtin
-    })
+    // The version of an unfinished update has not proved itself, so its fallback is kept.
+    let version = if let Some(update) = Update::of(gossip, name)
+        && !update.is_complete()
+        && let Some(fallback) = update.fallback()
+    {
+        fallback
+    } else {
+        versions_of(gossip, name).pop()?
+    };
+
+    let is_recorded = version.slot.is_some();
+    let may_be_added =
+        version.written.node == actor || version.spec.runtime.kind() == RuntimeKind::Builtin;
+    if is_recorded || may_be_added { Some(version) } else { None }
 }
 
 /// Writes the specification of a new agent.
 pub(super) fn write_first(spec: AgentSpec, gossip: &GossipState, out: &mut Outbox) {
     let spec = Arc::new(spec);
+
     // A removal that was concurrent with an update leaves a version behind.
     delete_versions(&spec.name, gossip, out);
+
     // Builtin agents come in thousands, and `next_fallback` adds their first version when needed.
     if spec.runtime.kind() != RuntimeKind::Builtin {
         write_version(0, 1, None, &spec, out);
@@ -114,22 +134,33 @@ pub(super) fn write_next(
     let versions = versions_of(gossip, &name);
     let fallback = next_fallback(gossip, &name, actor);
     let previous = fallback.map(|fallback| fallback.number);
-    let is_free = |slot: &u8| versions.iter().all(|version| version.slot != Some(*slot));
-    let evictable = versions.iter().filter(|version| Some(version.number) != previous);
-    let mut slots = (0..SpecVersion::CAPACITY)
-        .filter(is_free)
-        .chain(evictable.filter_map(|version| version.slot));
-    if let Some(unrecorded) = fallback.filter(|fallback| fallback.slot.is_none())
+
+    // Free slots are used first, and then the slots of the oldest versions except the fallback.
+    let free_slots = (0..SpecVersion::CAPACITY)
+        .filter(|slot| versions.iter().all(|version| version.slot != Some(*slot)));
+    let evictable_slots = versions
+        .iter()
+        .filter(|version| Some(version.number) != previous)
+        .filter_map(|version| version.slot);
+    let mut slots = free_slots.chain(evictable_slots);
+
+    // An update can only return to a version that is in the history.
+    if let Some(fallback) = fallback
+        && fallback.slot.is_none()
         && let Some(slot) = slots.next()
     {
-        write_version(slot, unrecorded.number, unrecorded.previous, unrecorded.spec, out);
+        write_version(slot, fallback.number, fallback.previous, fallback.spec, out);
     }
     if let Some(slot) = slots.next() {
         let number = versions.last().map_or(0, |last| last.number).saturating_add(1);
         write_version(slot, number, previous, &spec, out);
     }
     out.write_shared(SharedKey::Spec(name.clone()), SharedValue::Spec(spec));
-    if is_guarded && let Some(((replaces, _), fallback)) = written_spec(gossip, &name).zip(previous)
+
+    // The record must follow the specification, because `Update::of` pairs them by their stamps.
+    if is_guarded
+        && let Some(fallback) = previous
+        && let Some((replaces, _)) = written_spec(gossip, &name)
     {
         let unfinished_since =
             Update::of(gossip, &name).and_then(|update| update.unfinished_since());
@@ -138,30 +169,37 @@ pub(super) fn write_next(
     }
 }
 
-/// Records that `actor` writes the specification of an agent, knowing the present edits.
+/// Records that `actor` edits the specification of an agent, and which edits it has seen.
 pub(super) fn record_edit(name: &Name, actor: NodeId, view: LocalView<'_>, out: &mut Outbox) {
     let known = Arc::new(edits(name, view));
     out.write_shared(SharedKey::Edit(name.clone(), actor), SharedValue::Edit(known));
 }
 
-/// Returns the stamps of an edit that the latest specification has overwritten without knowing it,
-/// and of that specification.
+/// Detects a lost edit: one that the writer of the latest specification had not seen. Returns the
+/// stamp of that edit and the stamp of the specification.
 pub(crate) fn overwritten_edit(name: &Name, view: LocalView<'_>) -> Option<(Stamp, Stamp)> {
     let (written, _) = written_spec(view.gossip, name)?;
     let key = SharedKey::Edit(name.clone(), written.node);
     let SharedValue::Edit(known) = view.gossip.shared().get(&key)? else { return None };
 
-    // Edits from before the first version are those of a removed agent.
+    // Edits from before the first version belong to a removed agent of the same name.
     let first = versions_of(view.gossip, name).iter().map(|version| version.written).min()?;
-    let is_overwritten = |edit: &Stamp| {
-        edit.node != written.node && (first..written).contains(edit) && !known.contains(edit)
-    };
-    Some((edits(name, view).into_iter().filter(is_overwritten).max()?, written))
+    let overwritten = edits(name, view)
+        .into_iter()
+        .filter(|edit| edit.node != written.node && (first..written).contains(edit))
+        .filter(|edit| !known.contains(edit))
+        .max()?;
+
+    Some((overwritten, written))
 }
 
+/// Returns the stamp of each member's latest edit of an agent.
 fn edits(name: &Name, view: LocalView<'_>) -> Vec<Stamp> {
-    let stamp = |(node, _)| view.gossip.shared().stamp(&SharedKey::Edit(name.clone(), node));
-    view.roster.iter().filter_map(stamp).collect()
+    let shared = view.gossip.shared();
+    view.roster
+        .iter()
+        .filter_map(|(node, _)| shared.stamp(&SharedKey::Edit(name.clone(), node)))
+        .collect()
 }
 
 /// Replaces the latest specification of an agent without adding a version.

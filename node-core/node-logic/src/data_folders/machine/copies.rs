@@ -1,5 +1,8 @@
-//! Copies on other members, which a node remembers through a restart, and the confirmation of its
-//! folder by the standby (D5).
+//! Copies of an agent's data on other members, and the confirmation of a folder after a restart.
+//!
+//! The *standby* is the member that keeps a copy ready for a takeover. It may have taken over while
+//! this node was down, so the catalog remembers it across a restart, and the folder is only
+//! *provisional* until the standby has been heard from (invariant D5 of `data_folders`).
 
 use covey_types::agent::{AgentPhase, Catalog, Confirmation, DataOperation};
 
@@ -12,29 +15,41 @@ use crate::{
 impl Evaluation<'_> {
     /// Returns the operation that records the copies on other members, if they have changed.
     pub(super) fn record_copies(&self, catalog: &Catalog) -> Option<DataOperation> {
-        let head = self.lineage.head().filter(|_| !catalog.snapshots.is_empty())?;
+        if catalog.snapshots.is_empty() {
+            return None;
+        }
+        let head = self.lineage.head()?;
         let mut copies = catalog.copies.clone();
 
+        // The entry of an absent node stays for as long as that node is a member.
         copies.writers.retain(|node, _| self.view.roster.role(*node).is_some());
         for (node, record) in self.lineage.present().filter(|(node, _)| *node != self.me) {
             let copy = record.tips.iter().find(|tip| head.version.descends_from(&tip.version));
-            copies.writers.extend(copy.map(|copy| (node, copy.change.writer)));
+            if let Some(copy) = copy {
+                copies.writers.insert(node, copy.change.writer);
+            }
         }
 
-        // Only the standby from before a restart can tell of a takeover, so no other replaces it.
+        // Only the standby from before a restart can report a takeover, so it is not replaced while
+        // the confirmation is pending.
         if catalog.folder.as_ref().is_none_or(|folder| !folder.confirmation.is_pending()) {
             let desired = self.desired.as_ref()?;
             let keepers = keepers(head, desired, &self.lineage, self.candidates, self.view);
+            let standby_with_copy = keepers
+                .iter()
+                .copied()
+                .chain(copies.standby)
+                .find(|node| copies.writers.contains_key(node));
+
             // A keeper may complete its first copy and take over before this node hears of it.
             let newcomer = keepers.iter().copied().find(|node| *node != self.me);
-            let mut standbys = keepers.into_iter().chain(copies.standby);
-            copies.standby = standbys.find(|node| copies.writers.contains_key(node)).or(newcomer);
+            copies.standby = standby_with_copy.or(newcomer);
         }
 
-        (copies != catalog.copies).then_some(DataOperation::RecordCopies(copies))
+        if copies == catalog.copies { None } else { Some(DataOperation::RecordCopies(copies)) }
     }
 
-    /// Fetches a snapshot from before an update that this keeper lacks.
+    /// Fetches a *way back*, a snapshot from before an update, if this node lacks one.
     pub(super) fn fetch_way_back(&self, local: &mut LocalData, out: &mut Outbox) {
         let lineage = &self.lineage;
         let mut offers = lineage.present().flat_map(|(_, record)| &record.ways_back);
@@ -44,16 +59,18 @@ impl Evaluation<'_> {
             return;
         };
 
-        if local.begin_way_back_fetch(self.view.now.at) {
-            let sources =
-                lineage.present().filter(|(_, record)| record.ways_back.contains(missing));
-            let operation = DataOperation::Fetch {
-                snapshot: Box::new(missing.clone()),
-                sources: sources.map(|(node, _)| node).collect(),
-                is_standby: false,
-            };
-            out.effect(Effect::Data { name: self.name.clone(), operation });
+        if !local.begin_way_back_fetch(self.view.now.at) {
+            return;
         }
+
+        let sources = lineage
+            .present()
+            .filter(|(_, record)| record.ways_back.contains(missing))
+            .map(|(node, _)| node)
+            .collect();
+        let snapshot = Box::new(missing.clone());
+        let operation = DataOperation::Fetch { snapshot, sources, is_standby: false };
+        out.effect(Effect::Data { name: self.name.clone(), operation });
     }
 
     /// Returns the operation that confirms the folder after a restart of this node, or that ends
@@ -61,6 +78,7 @@ impl Evaluation<'_> {
     pub(super) fn confirm_folder(&self, local: &mut LocalData) -> Option<DataOperation> {
         let folder = local.catalog.folder.as_ref()?;
         let lineage = &self.lineage;
+
         // A folder that has to yield stays provisional up to its last snapshot.
         let is_latest = lineage.holder()?.node == self.me
             && lineage.head().is_none_or(|head| folder.version.descends_from(&head.version));
@@ -68,21 +86,26 @@ impl Evaluation<'_> {
             return None;
         }
 
-        let is_awaited = |standby| {
-            self.view.roster.role(standby).is_some()
-                && lineage.present().all(|(node, _)| node != standby)
-        };
-        if !local.catalog.copies.standby.is_some_and(is_awaited) {
+        let awaits_standby = local.catalog.copies.standby.is_some_and(|standby| {
+            let is_member = self.view.roster.role(standby).is_some();
+            is_member && lineage.present().all(|(node, _)| node != standby)
+        });
+        if !awaits_standby {
             return Some(DataOperation::Confirm(Confirmation::Confirmed));
         }
 
+        // The wait for the standby is timed from the moment at which the agent runs.
         let is_running = self.phase() == Some(AgentPhase::Running);
         if !is_running || folder.confirmation != Confirmation::Provisional {
             return None;
         }
+
         let now = self.view.now.at;
         let since = *local.provisional_since.get_or_insert(now);
-        (now.since(since) >= Confirmation::TIMEOUT)
-            .then_some(DataOperation::Confirm(Confirmation::Overdue))
+        if now.since(since) < Confirmation::TIMEOUT {
+            return None;
+        }
+
+        Some(DataOperation::Confirm(Confirmation::Overdue))
     }
 }

@@ -1,4 +1,8 @@
-//! Original folders of a stack on this node, while the stack may run elsewhere (D7).
+//! Original folders of a stack on this node, while the stack may run elsewhere.
+//!
+//! A stack of containers may begin with a person's own folders, its *originals*. The person can
+//! still edit them after the stack has continued on another node, the *successor*. Such edits are
+//! kept as a conflict until a person decides (invariant D7 of `data_folders`).
 
 use covey_types::{
     agent::{Catalog, DataOperation},
@@ -9,23 +13,25 @@ use super::{DataService, Evaluation};
 use crate::{outbox::Outbox, supervision::Supervision};
 
 impl Evaluation<'_> {
-    /// Returns `true` while the last snapshot of a crashed instance has to wait. The host sets edits
-    /// of original folders aside only if its catalog names a successor.
+    /// Returns `true` while the last snapshot of a crashed instance has to wait. The host sets
+    /// edits of original folders aside only if its catalog names a successor.
     pub(super) fn awaits_successor(&self, catalog: &Catalog, supervision: &Supervision) -> bool {
-        let Some((desired, folder)) = self.desired.as_ref().zip(catalog.folder.as_ref()) else {
-            return false;
-        };
-        if self.lineage.original_node() != Some(self.me)
-            || !self.lineage.is_current(&folder.version)
-            || catalog.is_folder_outdated()
-        {
+        let Some(desired) = &self.desired else { return false };
+        let Some(folder) = &catalog.folder else { return false };
+
+        let has_originals = self.lineage.original_node() == Some(self.me)
+            && self.lineage.is_current(&folder.version);
+        if !has_originals || catalog.is_folder_outdated() {
             return false;
         }
+
+        // A successor is known, but the catalog does not name it yet.
         if self.lineage.holder().is_some_and(|holder| holder.term > folder.holder.term) {
             return true;
         }
 
-        // A start waits equally long.
+        // A member that has not been seen yet may be a successor. The snapshot waits for that
+        // member as long as a start of the agent would.
         let inputs = supervision.decision_inputs(self.view, self.candidates);
         folder.confirmation.is_pending()
             && (!supervision.is_settled() || inputs.wait_for_unseen_member(desired).is_some())
@@ -38,16 +44,24 @@ impl Evaluation<'_> {
         catalog: &Catalog,
         out: &mut Outbox,
     ) -> Option<DataOperation> {
-        let version = &catalog.folder.as_ref().filter(|folder| folder.has_edits)?.version;
+        let folder = catalog.folder.as_ref()?;
+        if !folder.has_edits {
+            return None;
+        }
+
+        let version = &folder.version;
         let is_used = self.lineage.head().is_some_and(|head| head.version.descends_from(version));
         if is_used || self.lineage.is_discarded(version) || !self.lineage.is_current(version) {
             return Some(DataOperation::ReleaseEdits(version.clone()));
         }
 
-        let side = self.lineage.conflicts().find(|tip| tip.version == *version)?;
-        if side.precedence.edits?.is_undone && self.view.roster.role(self.me)? >= Role::Operator {
-            DataService::discard(self.me, self.name.clone(), side.id(), self.view, out).ok()?;
+        let conflict = self.lineage.conflicts().find(|tip| tip.version == *version)?;
+        let edits = conflict.precedence.edits?;
+        if edits.is_undone && self.view.roster.role(self.me)? >= Role::Operator {
+            // A later evaluation releases the folder, or tries again if the discard has failed.
+            let _ = DataService::discard(self.me, self.name.clone(), conflict.id(), self.view, out);
         }
+
         None
     }
 }

@@ -1,4 +1,7 @@
 //! Instances that wait for their state: requests for snapshots.
+//!
+//! An instance that starts without a hand-off, as after a crash, continues from the newest snapshot
+//! on a live node. If that node does not deliver, the search is repeated without it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -8,12 +11,11 @@ use covey_types::{
     ids::{Epoch, Name, NodeId},
 };
 
-use super::{SnapshotCopies, SnapshotFetch, snapshot_holders};
+use super::{SnapshotCopies, SnapshotFetch, published_copies};
 use crate::{
     message::MigrationMessage,
     migration::transfer::{IncomingTransfer, new_transfer_id, send},
     outbox::{Effect, Outbox},
-    records::SnapshotVersion,
     supervision::{LocalView, status_of},
 };
 
@@ -43,39 +45,51 @@ impl SnapshotCopies {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        let now = view.now;
+        // Only a snapshot of the instance's own generation may be restored.
         let generation = status_of(view.gossip, self.me, name).map(|status| status.generation);
-        let is_same_generation = |version: &SnapshotVersion| Some(version.generation) == generation;
-        let mut holders = snapshot_holders(name, view);
-        holders.retain(|(remote_version, node)| {
-            is_same_generation(remote_version) && *node != self.me
+        let mut remote_copies = published_copies(name, view);
+        remote_copies.retain(|copy| {
+            Some(copy.version.generation) == generation
+                && copy.node != self.me
+                && !failed.contains(&copy.node)
         });
-        holders.retain(|(_, node)| !failed.contains(node));
-        let local_snapshot = self
-            .snapshots
-            .get(name)
-            .filter(|local_snapshot| is_same_generation(&local_snapshot.version));
-        let live_holders = holders.iter().filter(|(_, node)| view.membership.is_present(*node));
-        let newest_remote = live_holders.max().copied();
-        if let Some(local_snapshot) = local_snapshot
-            && newest_remote
-                .is_none_or(|(remote_version, _)| remote_version <= local_snapshot.version)
+        let newest_live =
+            remote_copies.iter().filter(|copy| view.membership.is_present(copy.node)).max();
+
+        if let Some(local) = self.snapshots.get(name)
+            && Some(local.version.generation) == generation
+            && newest_live.is_none_or(|remote| remote.version <= local.version)
         {
-            return restore(name, epoch, self.me, local_snapshot.state.clone(), out);
+            restore(name, epoch, self.me, local.state.clone(), out);
+            return;
         }
-        let Some((_, from)) = newest_remote else {
-            let backup_node =
-                holders.iter().max().map(|(_, backup_node)| backup_node).or(failed.first());
-            if let Some(backup_node) = backup_node {
-                out.event(EventKind::StateLost { name: name.clone(), snapshot_node: *backup_node });
+
+        let Some(source) = newest_live else {
+            // The state counts as lost only if a snapshot exists, on an absent or failed node.
+            let unreachable_node = match remote_copies.iter().max() {
+                Some(copy) => Some(copy.node),
+                None => failed.first().copied(),
+            };
+            if let Some(snapshot_node) = unreachable_node {
+                out.event(EventKind::StateLost { name: name.clone(), snapshot_node });
             }
-            return out.effect(Effect::RestoreAgent { name: name.clone(), epoch, state: None });
+
+            out.effect(Effect::RestoreAgent { name: name.clone(), epoch, state: None });
+            return;
         };
+
         let id = new_transfer_id(out);
-        let state = IncomingTransfer::default();
-        let last_message = now.at;
-        send(from, MigrationMessage::Fetch { id, name: name.clone() }, out);
-        let fetching = SnapshotFetch { epoch, from, id, state, last_message, failed, timeouts };
+        send(source.node, MigrationMessage::Fetch { id, name: name.clone() }, out);
+
+        let fetching = SnapshotFetch {
+            epoch,
+            from: source.node,
+            id,
+            state: IncomingTransfer::default(),
+            last_message: view.now.at,
+            failed,
+            timeouts,
+        };
         self.fetching.insert(name.clone(), fetching);
     }
 

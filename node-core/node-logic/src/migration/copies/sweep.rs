@@ -1,11 +1,12 @@
 //! Periodic checks of stored snapshots: backups, and obsolete snapshots.
+//!
+//! Transfers get lost, agents move, and the choice of the backup node changes with the members. A
+//! *sweep* once a second mends all of these, so that each snapshot ends up on the node that runs
+//! the agent and on its backup node.
 
-use covey_types::{
-    certificate::Role,
-    ids::{Name, NodeId},
-};
+use covey_types::ids::Name;
 
-use super::{SnapshotCopies, snapshot_holders};
+use super::{SnapshotCopies, published_copies};
 use crate::{
     migration::backup_nodes::backup_node,
     outbox::Outbox,
@@ -18,51 +19,60 @@ impl SnapshotCopies {
     /// agents that run here.
     pub(super) fn sweep(&mut self, view: LocalView<'_>, out: &mut Outbox) {
         self.backup_nodes.expire(view.now.at);
+
         let versions: Vec<(Name, SnapshotVersion)> = self
             .snapshots
             .iter()
             .map(|(name, snapshot)| (name.clone(), snapshot.version))
             .collect();
+
         for (name, version) in versions {
-            let desired = desired_state(view.gossip, &name);
-            let is_current = desired.is_some_and(|desired_agent| {
-                desired_agent.spec.handoff.state
-                    && version.generation >= desired_agent.intent.generation
+            let is_current = desired_state(view.gossip, &name).is_some_and(|desired| {
+                desired.spec.handoff.state && version.generation >= desired.intent.generation
             });
             let runs_here = status_of(view.gossip, self.me, &name)
                 .is_some_and(|status| status.epoch == version.epoch);
+
             if !is_current || (!runs_here && self.is_evictable(&name, version, view)) {
                 self.drop_copy(&name, out);
             } else if runs_here {
-                if let Some(upload) = self.uploads.get_mut(&name) {
-                    let confirmed = Some(upload.sending.confirmed());
-                    // No progress since the last sweep: the transfer was lost or rejected.
-                    if std::mem::replace(&mut upload.last_confirmed, confirmed) == confirmed {
-                        self.uploads.remove(&name);
-                    }
-                }
+                self.drop_stalled_upload(&name);
                 self.send_copy(&name, view, out);
             }
+        }
+    }
+
+    /// Forgets an upload without progress since the last sweep, so that it starts again. Such a
+    /// transfer was lost or rejected.
+    fn drop_stalled_upload(&mut self, name: &Name) {
+        let Some(upload) = self.uploads.get_mut(name) else { return };
+
+        let confirmed = upload.sending.confirmed();
+        if upload.last_confirmed == Some(confirmed) {
+            self.uploads.remove(name);
+        } else {
+            upload.last_confirmed = Some(confirmed);
         }
     }
 
     /// Returns `true` if two other live nodes store a snapshot as new as this one, and this node is
     /// not the backup node.
     fn is_evictable(&self, name: &Name, version: SnapshotVersion, view: LocalView<'_>) -> bool {
-        let runs_instance = |(node, _): &(NodeId, Role)| {
-            view.membership.is_present(*node)
-                && status_of(view.gossip, *node, name)
-                    .is_some_and(|status| status.epoch == version.epoch)
-        };
-        let holder = view.roster.iter().find(runs_instance).map(|(node, _)| node);
-        let backup_node = holder.and_then(|holder| backup_node(name, holder, view));
-        if backup_node == Some(self.me) && !self.backup_nodes.has_refused(name, self.me) {
+        let running_on = view.roster.iter().map(|(node, _)| node).find(|&node| {
+            let status = status_of(view.gossip, node, name);
+            view.membership.is_present(node)
+                && status.is_some_and(|status| status.epoch == version.epoch)
+        });
+        if let Some(node) = running_on
+            && backup_node(name, node, view) == Some(self.me)
+            && !self.backup_nodes.has_refused(name, self.me)
+        {
             return false;
         }
-        let other_holders =
-            snapshot_holders(name, view).into_iter().filter(|(held_version, node)| {
-                *held_version >= version && *node != self.me && view.membership.is_present(*node)
-            });
-        other_holders.count() >= 2
+
+        let other_copies = published_copies(name, view).into_iter().filter(|copy| {
+            copy.version >= version && copy.node != self.me && view.membership.is_present(copy.node)
+        });
+        other_copies.count() >= 2
     }
 }

@@ -1,4 +1,8 @@
 //! Nodes that need the images of a project before they run it, and their reports.
+//!
+//! A *standby* is a node that would take a project (an agent made of containers) over if its host
+//! were lost. It fetches the images in advance, so that a takeover does not wait for a download.
+//! The shell asks [`Node::watched_images`] what to fetch, and reports back what it has found.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -17,9 +21,7 @@ use crate::{
     node::Node,
     problems::{ProblemKind, ProblemView, Remedy},
     records::{ImageFinding, ImagePresence, ImageReport, NodeRecord, NodeRecordKey},
-    supervision::{
-        DesiredState, HoldReason, desired_state, name_of, summary_of, unmet_of, versions_of,
-    },
+    supervision::{HoldReason, desired_state, name_of, summary_of, unmet_of, versions_of},
 };
 
 /// Images that this node has to keep in its engine.
@@ -41,18 +43,7 @@ impl Node {
         let standby_for = self.standby_projects();
         let mut watched = Vec::new();
         for spec in self.projects() {
-            let is_needed = |name: Name| {
-                let Some(desired) = desired_state(&self.gossip, &name) else { return false };
-                let is_candidate = standby_for.contains(&name)
-                    || desired.intent.pin == Some(self.me)
-                    || self
-                        .gossip
-                        .record_of(self.me, &NodeRecordKey::Agent(name.clone()))
-                        .is_some()
-                    || self.depends_on_members(spec);
-                is_candidate && desired.intent.run && self.may_check(&desired)
-            };
-            if !spec.instances().any(is_needed) {
+            if !spec.instances().any(|name| self.needs_images(spec, &name, &standby_for)) {
                 continue;
             }
 
@@ -67,6 +58,18 @@ impl Node {
         watched
     }
 
+    /// Returns `true` if this node needs the images of `spec` for its instance `name`.
+    fn needs_images(&self, spec: &AgentSpec, name: &Name, standby_for: &BTreeSet<Name>) -> bool {
+        let Some(desired) = desired_state(&self.gossip, name) else { return false };
+
+        let is_standby = standby_for.contains(name);
+        let is_pinned_here = desired.intent.pin == Some(self.me);
+        let is_host = self.gossip.record_of(self.me, &NodeRecordKey::Agent(name.clone())).is_some();
+        let is_candidate = is_standby || is_pinned_here || is_host || self.depends_on_members(spec);
+
+        is_candidate && desired.intent.run && self.may_check(&desired)
+    }
+
     /// Returns the images of all kept versions of all agents.
     #[must_use]
     pub fn kept_images(&self) -> BTreeSet<PinnedImage> {
@@ -79,72 +82,78 @@ impl Node {
     /// here anyway.
     #[must_use]
     pub fn image_sources(&self) -> Vec<NodeId> {
-        let own = summary_of(&self.gossip, self.me);
-        let Some(own) = own.filter(|own| own.programs == ProgramPolicy::Cluster) else {
+        let Some(own) = summary_of(&self.gossip, self.me) else { return Vec::new() };
+        if own.programs != ProgramPolicy::Cluster {
             return Vec::new();
-        };
-        let is_source = |node: &NodeId| {
-            *node != self.me
-                && self.roster.role(*node) >= Some(Role::Operator)
-                && self.membership.is_present(*node)
-                && summary_of(&self.gossip, *node).is_some_and(|other| other.arch == own.arch)
-        };
-        self.roster.iter().map(|(node, _)| node).filter(is_source).collect()
+        }
+
+        let mut sources = Vec::new();
+        for (node, role) in self.roster.iter() {
+            if node == self.me || role < Role::Operator || !self.membership.is_present(node) {
+                continue;
+            }
+            if summary_of(&self.gossip, node).is_some_and(|other| other.arch == own.arch) {
+                sources.push(node);
+            }
+        }
+        sources
     }
 
     /// Returns `true` if `image` belongs to a kept version of an agent that may run here, and whose
     /// data `receiver` may have.
     #[must_use]
     pub fn may_send_image(&self, agent: &Name, image: &PinnedImage, receiver: NodeId) -> bool {
-        let is_shared = |desired: DesiredState<'_>| {
-            self.may_check(&desired) && may_have_state(&desired, receiver, self.local_view())
-        };
-        let instance = self.spec(agent).and_then(|spec| spec.instances().next());
+        let Some(spec) = self.spec(agent) else { return false };
+        let Some(instance) = spec.instances().next() else { return false };
+        let Some(desired) = desired_state(&self.gossip, &instance) else { return false };
 
-        instance.and_then(|instance| desired_state(&self.gossip, &instance)).is_some_and(is_shared)
+        self.may_check(&desired)
+            && may_have_state(&desired, receiver, self.local_view())
             && self.images_of_versions(agent).contains(image)
     }
 
     /// Returns `true` unless `name` is a project whose images `node` may lack.
     pub(in crate::node) fn has_images(&self, name: &Name, node: NodeId) -> bool {
-        let project = self.spec(name).filter(|spec| spec.runtime.kind() == RuntimeKind::Project);
-        project.is_none_or(|spec| {
-            let report = self.image_report(spec, node);
-            report.is_some_and(|report| report.presence == ImagePresence::Present)
-        })
+        let Some(spec) = self.spec(name) else { return true };
+        if spec.runtime.kind() != RuntimeKind::Project {
+            return true;
+        }
+
+        self.image_report(spec, node)
+            .is_some_and(|report| report.presence == ImagePresence::Present)
     }
 
-    /// Returns the requirements of an agent that need a check on this node. Images need none once
-    /// they are present, and the check cannot use the login that a secret holds.
+    /// Returns the requirements of an agent that need a check on this node.
+    ///
+    /// An image is left out if it is present already. It is also left out if a secret holds the
+    /// login for its registry, because the check cannot use that login.
     pub(in crate::node) fn open_requirements(&self, spec: &AgentSpec) -> Vec<Requirement> {
         let has_images = self.has_images(&spec.name, self.me);
-        let has_login = |image: &PinnedImage| {
-            let secret = login_secret(ImageName::parse(&image.name).registry);
-            image.remote_reference().is_some()
-                && secret.is_some_and(|secret| self.secret_values(&secret).is_some())
-        };
 
         let mut requirements = spec.requirements();
-        requirements.retain(|requirement| {
-            !matches!(requirement, Requirement::Image(image) if has_images || has_login(image))
+        requirements.retain(|requirement| match requirement {
+            Requirement::Image(image) => !has_images && !self.has_registry_login(image),
+            _ => true,
         });
         requirements
     }
 
+    /// Returns `true` if `image` comes from a registry whose login this node has as a secret.
+    fn has_registry_login(&self, image: &PinnedImage) -> bool {
+        let registry = ImageName::parse(&image.name).registry;
+        let Some(secret) = login_secret(registry) else { return false };
+        image.remote_reference().is_some() && self.secret_values(&secret).is_some()
+    }
+
     /// Publishes a finding about the images of the specification `name`, unless it is outdated.
     pub(in crate::node) fn on_images(&mut self, name: Name, finding: ImageFinding) {
-        let report_about = |images: &ServiceImages| {
-            let spec = self.spec(&name).filter(|spec| spec.runtime.images() == *images)?;
-            let known = self.image_report(spec, self.me).cloned().unwrap_or_default();
-            Some(ImageReport { fingerprint: ImageReport::fingerprint_of(images), ..known })
-        };
         let report = match finding {
             ImageFinding::Presence(images, presence) => {
-                let Some(report) = report_about(&images) else { return };
+                let Some(report) = self.own_image_report(&name, &images) else { return };
                 Some(ImageReport { presence, ..report })
             }
             ImageFinding::Check(images, check) => {
-                let Some(report) = report_about(&images) else { return };
+                let Some(report) = self.own_image_report(&name, &images) else { return };
                 Some(ImageReport { check: Some(check), ..report })
             }
             ImageFinding::Unwatched => None,
@@ -157,22 +166,41 @@ impl Node {
         }
     }
 
-    /// Returns the notice about a running project whose standby cannot get its images.
-    pub(super) fn standby_notice(&self, spec: &AgentSpec) -> Option<ProblemView> {
-        let (instance, host) = self.running_instance(spec)?;
-        let others = || {
-            let members = self.roster.iter().map(|(node, _)| node);
-            members.filter(move |node| *node != host && self.membership.is_present(*node))
-        };
-        if others().any(|node| self.has_images(&spec.name, node)) {
+    /// Returns this node's report about `images`, which is empty at first. Returns `None` if the
+    /// specification `name` no longer uses these images.
+    fn own_image_report(&self, name: &Name, images: &ServiceImages) -> Option<ImageReport> {
+        let spec = self.spec(name)?;
+        if spec.runtime.images() != *images {
             return None;
         }
 
-        let (node, reason) =
-            others().find_map(|node| match &self.image_report(spec, node)?.presence {
-                ImagePresence::Missing(reason) => Some((node, reason.as_str())),
-                ImagePresence::Pending | ImagePresence::Present => None,
-            })?;
+        let known = self.image_report(spec, self.me).cloned().unwrap_or_default();
+        Some(ImageReport { fingerprint: ImageReport::fingerprint_of(images), ..known })
+    }
+
+    /// Returns the notice about a running project whose standby cannot get its images.
+    pub(super) fn standby_notice(&self, spec: &AgentSpec) -> Option<ProblemView> {
+        let (instance, host) = self.running_instance(spec)?;
+
+        let mut first_failure = None;
+        for (node, _) in self.roster.iter() {
+            if node == host || !self.membership.is_present(node) {
+                continue;
+            }
+            // One other node with the images is enough for a takeover.
+            if self.has_images(&spec.name, node) {
+                return None;
+            }
+
+            if first_failure.is_none()
+                && let Some(report) = self.image_report(spec, node)
+                && let ImagePresence::Missing(reason) = &report.presence
+            {
+                first_failure = Some((node, reason.as_str()));
+            }
+        }
+
+        let (node, reason) = first_failure?;
         let text = format!("{} can't take over {}", name_of(&self.gossip, node)?, spec.name);
         let notice =
             ProblemView::new(ProblemKind::NoFailover, Subject::Agent(instance.clone()), text)
@@ -184,8 +212,9 @@ impl Node {
     pub(super) fn image_report(&self, spec: &AgentSpec, node: NodeId) -> Option<&ImageReport> {
         let record = self.gossip.record_of(node, &NodeRecordKey::Images(spec.name.clone()))?;
         let NodeRecord::Images(report) = record else { return None };
+
         let is_current = report.fingerprint == ImageReport::fingerprint_of(&spec.runtime.images());
-        is_current.then_some(&**report)
+        if is_current { Some(report.as_ref()) } else { None }
     }
 
     pub(super) fn projects(&self) -> impl Iterator<Item = &Arc<AgentSpec>> {
@@ -193,30 +222,39 @@ impl Node {
     }
 
     fn images_of_versions(&self, name: &Name) -> Vec<PinnedImage> {
-        let versions = versions_of(&self.gossip, name).into_iter();
-        versions.flat_map(|version| version.spec.runtime.images().into_values()).collect()
+        versions_of(&self.gossip, name)
+            .into_iter()
+            .flat_map(|version| version.spec.runtime.images().into_values())
+            .collect()
     }
 
     /// Returns the agents that would continue here after the loss of a node that runs projects.
     fn standby_projects(&self) -> BTreeSet<Name> {
-        let instances = self.projects().flat_map(|spec| spec.instances());
-        let mut hosts: BTreeSet<_> = instances.filter_map(|name| self.agent(&name)?.node).collect();
+        let mut hosts: BTreeSet<NodeId> = self
+            .projects()
+            .flat_map(|spec| spec.instances())
+            .filter_map(|name| self.agent(&name)?.node)
+            .collect();
         hosts.remove(&self.me);
 
         let candidates = self.supervision.candidates(self.local_view());
         let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
-        let may_be_here = |reason: &HoldReason| {
-            matches!(reason, HoldReason::DataAway(_))
-                || matches!(reason, HoldReason::AnyOf(nodes) if nodes.contains(&self.me))
-        };
-        hosts
-            .into_iter()
-            .flat_map(|host| inputs.failover_targets(host))
-            .filter(|target| {
-                target.to == Some(self.me) || target.hold_reasons.iter().any(may_be_here)
-            })
-            .map(|target| target.name)
-            .collect()
+
+        let mut names = BTreeSet::new();
+        for host in hosts {
+            for target in inputs.failover_targets(host) {
+                // An agent whose next node is still undecided may also come here.
+                let may_come_here = target.hold_reasons.iter().any(|reason| match reason {
+                    HoldReason::DataAway(_) => true,
+                    HoldReason::AnyOf(nodes) => nodes.contains(&self.me),
+                    _ => false,
+                });
+                if target.to == Some(self.me) || may_come_here {
+                    names.insert(target.name);
+                }
+            }
+        }
+        names
     }
 
     /// Returns `true` if this node lacks only images that no registry gives it. Placement ignores

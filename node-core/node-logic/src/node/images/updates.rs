@@ -1,4 +1,9 @@
-//! Newer images of projects: notices, automatic updates, and the way back.
+//! Newer images of projects: notices, automatic updates, and rollbacks.
+//!
+//! The host of a project (an agent made of containers) reports whether the tags of its images now
+//! stand for newer images. From those reports this file derives what people see, and what the shell
+//! may update at night. A new version is on *trial* until its instances have started and run for a
+//! few seconds. A *pin* fixes the exact image for which a tag stood, so that a rollback finds it.
 
 use std::collections::BTreeMap;
 
@@ -25,8 +30,10 @@ impl Node {
     /// Returns an instance of an agent that runs, with its node.
     #[must_use]
     pub fn running_instance(&self, spec: &AgentSpec) -> Option<(Name, NodeId)> {
-        let mut instances = spec.instances().filter_map(|name| self.agent(&name));
-        let agent = instances.find(|agent| agent.phase == Some(AgentPhase::Running))?;
+        let agent = spec
+            .instances()
+            .filter_map(|name| self.agent(&name))
+            .find(|agent| agent.phase == Some(AgentPhase::Running))?;
         Some((agent.id, agent.node?))
     }
 
@@ -35,11 +42,13 @@ impl Node {
     pub fn images(&self, name: &Name) -> Option<ImagesView> {
         let spec = self.spec(name)?;
         let check = self.image_check(spec);
+        let error = check.and_then(|check| check.error.as_ref());
+
         Some(ImagesView {
             services: self.service_images(spec),
             mode: spec.update_mode(),
             checked: check.map(|check| check.at),
-            error: check.and_then(|check| Some(check.error.as_ref()?.as_str().to_owned())),
+            error: error.map(|error| error.as_str().to_owned()),
             updater: self.updater(spec),
             unprotected: spec.unprotected_places(),
             obstacles: spec.update_obstacles(),
@@ -51,13 +60,7 @@ impl Node {
     /// the trial of a project, so that a computer migrates one database at a time.
     #[must_use]
     pub fn automatic_updates(&self) -> BTreeMap<Name, Vec<String>> {
-        let has_health = |name: Name, health: AgentHealth| {
-            self.agent(&name).is_some_and(|agent| agent.health == health)
-        };
-        let is_busy = self.projects().filter(|spec| self.trial(spec).is_some()).any(|spec| {
-            self.running_instance(spec).is_some()
-                || spec.instances().any(|name| has_health(name, AgentHealth::Starting))
-        });
+        let is_busy = self.projects().any(|spec| self.has_active_trial(spec));
         if is_busy || !self.supervision.is_settled() {
             return BTreeMap::new();
         }
@@ -65,28 +68,57 @@ impl Node {
         let mut updates = BTreeMap::new();
         for spec in self.projects().filter(|spec| spec.update_mode() == UpdateMode::Automatic) {
             let services = self.outdated_services(spec);
-            if !services.is_empty()
-                // An image without a pin has no way back.
-                && spec.runtime.images().values().all(|image| image.hash().is_some())
-                && spec.update_obstacles().is_empty()
-                && self.stopped_among(spec, &services).is_none()
-                && self.updater(spec) == Some(self.me)
-                && spec.instances().all(|name| has_health(name, AgentHealth::Healthy))
-            {
+            if !services.is_empty() && self.may_update_automatically(spec, &services) {
                 updates.insert(spec.name.clone(), services);
             }
         }
         updates
     }
 
+    /// Returns `true` if a project is on trial, and one of its instances starts or runs.
+    fn has_active_trial(&self, spec: &AgentSpec) -> bool {
+        if self.trial(spec).is_none() {
+            return false;
+        }
+
+        self.running_instance(spec).is_some()
+            || spec.instances().any(|name| self.has_health(&name, AgentHealth::Starting))
+    }
+
+    /// Returns `true` if this node may update `services` now, without asking a person.
+    fn may_update_automatically(&self, spec: &AgentSpec, services: &[String]) -> bool {
+        // A failed update must be reversible, and an image without a pin cannot be restored.
+        let are_images_pinned = spec.runtime.images().values().all(|image| image.hash().is_some());
+        if !are_images_pinned || !spec.update_obstacles().is_empty() {
+            return false;
+        }
+
+        // The update would start a service that a person has stopped.
+        if self.stopped_among(spec, services).is_some() {
+            return false;
+        }
+
+        self.updater(spec) == Some(self.me)
+            && spec.instances().all(|name| self.has_health(&name, AgentHealth::Healthy))
+    }
+
+    fn has_health(&self, name: &Name, health: AgentHealth) -> bool {
+        self.agent(name).is_some_and(|agent| agent.health == health)
+    }
+
     /// Returns `true` if the image with this hash has failed in a service, or was undone.
     #[must_use]
     pub fn skips_image(&self, spec: &AgentSpec, service: &str, hash: &str) -> bool {
-        let failed =
-            Update::of(&self.gossip, &spec.name).filter(|update| update.failure().is_some());
-        let failed = failed.and_then(|update| update.spec.runtime.images().remove(service));
-        failed.as_ref().and_then(PinnedImage::hash) == Some(hash)
-            || skipped_image(spec, service) == Some(hash)
+        if let Some(update) = Update::of(&self.gossip, &spec.name)
+            && update.failure().is_some()
+        {
+            let failed_images = update.spec.runtime.images();
+            if failed_images.get(service).and_then(PinnedImage::hash) == Some(hash) {
+                return true;
+            }
+        }
+
+        skipped_image(spec, service) == Some(hash)
     }
 
     /// Adds the notices about newer and missing images.
@@ -94,20 +126,23 @@ impl Node {
         for spec in self.projects() {
             problems.extend(self.update_notice(spec));
 
-            let notice = self.standby_notice(spec).filter(|notice| {
-                !problems
-                    .iter()
-                    .any(|other| other.kind == notice.kind && other.subject == notice.subject)
-            });
-            problems.extend(notice);
+            let Some(notice) = self.standby_notice(spec) else { continue };
+            let is_listed = problems
+                .iter()
+                .any(|other| other.kind == notice.kind && other.subject == notice.subject);
+            if !is_listed {
+                problems.push(notice);
+            }
         }
     }
 
+    /// Returns the notice that a project has an update, or that its automatic updates are paused.
     fn update_notice(&self, spec: &AgentSpec) -> Option<ProblemView> {
-        let (name, instance) = (&spec.name, spec.instances().next()?);
+        let name = &spec.name;
+        let instance = spec.instances().next()?;
         let notice = |kind: ProblemKind, text: String| {
-            let notice = ProblemView::new(kind, Subject::Agent(instance.clone()), text);
-            notice.remedy(Remedy::view_images(name))
+            ProblemView::new(kind, Subject::Agent(instance.clone()), text)
+                .remedy(Remedy::view_images(name))
         };
 
         let mode = spec.update_mode();
@@ -136,55 +171,67 @@ impl Node {
         let services = Vec::from_iter(services.iter().map(String::as_str));
         let detail =
             format!("There is a newer image for {}.", list_or_count(&services, "services"));
-        Some(
-            notice(ProblemKind::UpdateAvailable, format!("Update available for {name}"))
-                .detail(detail),
-        )
+        let text = format!("Update available for {name}");
+        Some(notice(ProblemKind::UpdateAvailable, text).detail(detail))
     }
 
     /// Returns one of `services` that a person has stopped.
     fn stopped_among(&self, spec: &AgentSpec, services: &[String]) -> Option<String> {
-        let mut stopped = spec.instances().flat_map(|name| self.stopped_services(&name));
-        stopped.find(|service| services.contains(service))
+        spec.instances()
+            .flat_map(|name| self.stopped_services(&name))
+            .find(|service| services.contains(service))
     }
 
     fn outdated_services(&self, spec: &AgentSpec) -> Vec<String> {
-        let services = self.service_images(spec).into_iter();
-        services
+        self.service_images(spec)
+            .into_iter()
             .filter(|view| view.state == ImageState::Available)
             .map(|view| view.service)
             .collect()
     }
 
+    /// Returns the image of each service, and whether a newer image exists.
     fn service_images(&self, spec: &AgentSpec) -> Vec<ServiceImageView> {
         let check = self.image_check(spec);
         let fallback = self.trial(spec).and_then(|update| update.fallback());
         let on_trial = fallback.map(|old| changed_services(old.spec, spec)).unwrap_or_default();
 
-        let view = |(service, image): (String, PinnedImage)| {
-            let check = check.filter(|check| !check.unchecked.contains(&service));
-            let state = match check.map(|check| check.newer.get(&service)) {
-                _ if on_trial.contains(&service) => ImageState::Updating,
-                _ if !image.has_tag() => ImageState::Fixed,
-                None => ImageState::Unchecked,
-                Some(None) => ImageState::Newest,
-                Some(Some(hash)) if self.skips_image(spec, &service, hash) => ImageState::Skipped,
-                Some(Some(_)) => ImageState::Available,
+        let mut views = Vec::new();
+        for (service, image) in spec.runtime.images() {
+            let state = if on_trial.contains(&service) {
+                ImageState::Updating
+            } else if !image.has_tag() {
+                ImageState::Fixed
+            } else if let Some(check) = check
+                && !check.unchecked.contains(&service)
+            {
+                match check.newer.get(&service) {
+                    None => ImageState::Newest,
+                    Some(hash) if self.skips_image(spec, &service, hash) => ImageState::Skipped,
+                    Some(_) => ImageState::Available,
+                }
+            } else {
+                ImageState::Unchecked
             };
-            ServiceImageView { service, image: image.name, state }
-        };
-        spec.runtime.images().into_iter().map(view).collect()
+
+            views.push(ServiceImageView { service, image: image.name, state });
+        }
+        views
     }
 
-    /// Returns the latest look of any member for newer images than the present ones.
+    /// Returns the most recent check for newer images that any member has made for `spec`.
     fn image_check(&self, spec: &AgentSpec) -> Option<&ImageCheck> {
-        let reports = self.roster.iter().filter_map(|(node, _)| self.image_report(spec, node));
-        reports.filter_map(|report| report.check.as_ref()).max_by_key(|check| check.at)
+        self.roster
+            .iter()
+            .filter_map(|(node, _)| self.image_report(spec, node))
+            .filter_map(|report| report.check.as_ref())
+            .max_by_key(|check| check.at)
     }
 
+    /// Returns the update of an agent that has neither failed nor completed yet.
     fn trial(&self, spec: &AgentSpec) -> Option<Update<'_>> {
-        let update = Update::of(&self.gossip, &spec.name)?;
-        (update.failure().is_none() && !update.is_complete()).then_some(update)
+        Update::of(&self.gossip, &spec.name)
+            .filter(|update| update.failure().is_none() && !update.is_complete())
     }
 
     /// Returns the node that writes the automatic updates of an agent: its owner.
@@ -194,23 +241,25 @@ impl Node {
     fn updater(&self, spec: &AgentSpec) -> Option<NodeId> {
         let Runtime::Project(project) = &spec.runtime else { return None };
         let owner = owner_of(&self.gossip, &spec.name)?;
-        let may_stand_in = |host: &NodeId| {
-            !self.membership.is_present(owner)
-                && self.roster.role(owner) == Some(Role::Admin)
-                && self.roster.role(*host) >= Some(Role::Operator)
-                && project.home.is_none_or(|home| home == *host)
-        };
-        let host = self.running_instance(spec).map(|(_, host)| host);
-        Some(host.filter(may_stand_in).unwrap_or(owner))
+        if self.membership.is_present(owner) {
+            return Some(owner);
+        }
+        let Some((_, host)) = self.running_instance(spec) else { return Some(owner) };
+
+        let gains_no_rights = self.roster.role(owner) == Some(Role::Admin);
+        let host_may_update = self.roster.role(host) >= Some(Role::Operator);
+        let is_at_home = project.home.is_none_or(|home| home == host);
+        if gains_no_rights && host_may_update && is_at_home { Some(host) } else { Some(owner) }
     }
 
-    /// Returns the rollback to the version before the latest change of images, unless that change was
-    /// itself a rollback.
+    /// Returns the rollback to the version before the latest change of images, unless that change
+    /// was itself a rollback.
     fn undo(&self, spec: &AgentSpec) -> Option<UndoView> {
         if self.trial(spec).is_some() {
             return None;
         }
 
+        // Walk back from the current version to the latest step that changed an image.
         let mut versions = versions_of(&self.gossip, &spec.name).into_iter().rev();
         let mut after = versions.find(|version| **version.spec == *spec)?;
         let (before, services) = loop {
@@ -222,13 +271,19 @@ impl Node {
             after = before;
         };
 
+        // A rollback marks the image that it leaves as skipped.
         let old_images = before.spec.runtime.images();
         let was_rollback = old_images.iter().any(|(service, image)| {
             image.hash().is_some() && skipped_image(after.spec, service) == image.hash()
         });
+        if was_rollback {
+            return None;
+        }
+
+        // An agent with data can return only while the snapshot from before the update is kept.
         let with_data = spec.data.is_some();
         let at = if with_data { self.way_back(spec, before.number)? } else { after.written.wall };
-        if was_rollback || self.now.wall.since(at) > BeforeUpdate::RETENTION {
+        if self.now.wall.since(at) > BeforeUpdate::RETENTION {
             return None;
         }
 
@@ -236,12 +291,15 @@ impl Node {
         Some(UndoView { version: before.number, services, at, with_data, undoes_edits })
     }
 
-    /// Returns the time at which a version left its data, if a present member has that snapshot.
+    /// Returns the time of the snapshot that was taken before `version` was replaced, if a present
+    /// member has that snapshot.
     fn way_back(&self, spec: &AgentSpec, version: u32) -> Option<Wall> {
         let instance = spec.instances().next()?;
         let lineage = Lineage::of(&instance, self.local_view());
-        let snapshots = lineage.present().flat_map(|(_, record)| &record.ways_back);
-        snapshots
+
+        lineage
+            .present()
+            .flat_map(|(_, record)| &record.ways_back)
             .filter(|snapshot| lineage.is_current(&snapshot.version))
             .filter_map(|snapshot| snapshot.before_update.filter(|label| label.covers(version)))
             .map(|label| label.at)
@@ -249,23 +307,29 @@ impl Node {
     }
 }
 
-/// Returns the services of both versions whose images differ. A first pin is no difference.
+/// Returns the services that both versions have, but with different images. Pinning an image for
+/// the first time does not count as a change.
 fn changed_services(before: &AgentSpec, after: &AgentSpec) -> Vec<String> {
     let old_images = before.runtime.images();
-    let mut images = after.runtime.images();
-    images.retain(|service, new| {
-        old_images.get(service).is_some_and(|old| {
-            old.name != new.name || old.hash().is_some() && old.hash() != new.hash()
-        })
-    });
-    images.into_keys().collect()
+
+    let mut services = Vec::new();
+    for (service, new) in after.runtime.images() {
+        let Some(old) = old_images.get(&service) else { continue };
+        let has_other_pin = old.hash().is_some() && old.hash() != new.hash();
+        if old.name != new.name || has_other_pin {
+            services.push(service);
+        }
+    }
+    services
 }
 
+/// Returns the hash of the image that automatic updates of `service` must not install.
 fn skipped_image<'s>(spec: &'s AgentSpec, service: &str) -> Option<&'s str> {
     let Runtime::Project(project) = &spec.runtime else { return None };
     project.services.get(service)?.skipped_image.as_deref()
 }
 
+/// Returns `spec` with its images blanked out, so that two versions can be compared in all else.
 fn without_images(spec: &AgentSpec) -> AgentSpec {
     let mut spec = spec.clone();
     if let Runtime::Project(project) = &mut spec.runtime {

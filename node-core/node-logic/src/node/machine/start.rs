@@ -1,6 +1,12 @@
 //! Start of a node: its state from the disk, or a new cluster.
+//!
+//! The shell reads the disk and passes the result to [`Node::new`], which builds the services and
+//! runs a first step. A new node therefore has effects to poll before any input.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    sync::Arc,
+};
 
 use covey_cluster_logic::settings::Values;
 use covey_types::{
@@ -38,18 +44,22 @@ impl Node {
         let me = NodeId(restore.key.verifying_key().to_bytes());
         let stored = restore.stored;
         let mut out = Outbox::new(Clock::new(me, stored.latest_time(now.wall)), restore.seed);
+
         let first_start = stored.profile.is_none();
         let profile = stored.profile.unwrap_or_else(|| {
-            let certificate =
-                Certificate::for_founder(&SigningKey::from_bytes(&out.seed()), me, now.wall);
+            let cluster_key = SigningKey::from_bytes(&out.seed());
+            let certificate = Certificate::for_founder(&cluster_key, me, now.wall);
             Profile::for_new_cluster(restore.default_name, certificate, now.wall)
         });
+
         let gossip = GossipState::new(now, me, stored.incarnation, stored.shared);
         let roster = Roster::new(&profile.certificate, gossip.shared(), now.wall);
         let is_alone = roster.iter().all(|(node, _)| node == me);
-        let seed = out.seed();
-        let ranges = stored.event_extents;
-        let events = stored.events;
+        let pairing_seed = out.seed();
+        let events =
+            EventStore::new(now, me, stored.event_extents, stored.events, restore.retention)
+                .with_next_number(now, stored.events_from);
+
         let mut node = Self {
             me,
             key: restore.key,
@@ -70,7 +80,7 @@ impl Node {
             verifier: WriteVerifier::default(),
             roster,
             membership: Membership::new(now, me, stored.incarnation),
-            pairing: Pairing::new(me, &restore.pairing, seed),
+            pairing: Pairing::new(me, &restore.pairing, pairing_seed),
             registry: Registry::new(me),
             supervision: Supervision::new(now, me, is_alone),
             data: DataService::new(now, me, stored.catalogs),
@@ -79,8 +89,7 @@ impl Node {
             breaches: Vec::new(),
             deliveries: Deliveries::default(),
             secrets: Secrets::new(me),
-            events: EventStore::new(now, me, ranges, events, restore.retention)
-                .with_next_number(now, stored.events_from),
+            events,
             out,
             now,
             allowed: BTreeSet::new(),
@@ -100,15 +109,20 @@ impl Node {
             departure: None,
             deferred_commands: Vec::new(),
         };
+
         node.begin(now, first_start, &stored.running_stacks);
         node
     }
 
+    /// Runs the first step, in which the services catch up with the restored state.
+    ///
+    /// `running_stacks` are the stacks whose containers the previous process left running.
     fn begin(&mut self, now: Now, first_start: bool, running_stacks: &[Name]) {
         if first_start {
             self.out.record(StoreRecord::Profile(self.profile.clone()));
         }
-        // The disk holds void writes too.
+
+        // The disk also holds the writes that a revocation has made void.
         if *self.roster.revoked() != Revocations::default() {
             self.enforce_limits(now);
         }
@@ -116,23 +130,27 @@ impl Node {
         if self.gossip.shared().get(&SharedKey::Member(self.me)).is_none() {
             self.share_own_certificate(now);
         }
+
         self.out.event(EventKind::NodeStarted { version: self.machine.version.clone() });
         self.data.begin(local_view!(self), &mut self.out);
         self.supervision.schedule_all_evaluations(&self.gossip);
         self.registry.apply_all_backends(&self.gossip, &mut self.out);
         self.crdt.rebuild_index(&self.gossip);
         self.on_roster(now);
+
         // Recomputes the away state, because the battery may have been removed since the last run.
         self.relocate(|_, _| {});
+
         let view = local_view!(self);
         self.migration.begin(now, view, &mut self.out);
         self.supervision.attach(running_stacks, view, &mut self.out);
+
         self.finish(now);
     }
 
+    /// Shares the certificate of this node, with a stamp that loses to every regular write.
     pub(in crate::node) fn share_own_certificate(&mut self, now: Now) {
-        let certificate =
-            SharedValue::Member(std::sync::Arc::new(self.profile.certificate.clone()));
+        let certificate = SharedValue::Member(Arc::new(self.profile.certificate.clone()));
         let stamp = Stamp::oldest(self.me);
         self.gossip.adopt(now, SharedKey::Member(self.me), stamp, certificate, &mut self.out);
     }

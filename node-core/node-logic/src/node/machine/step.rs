@@ -1,10 +1,15 @@
 //! End of a step: internal events to the services, records to the disk.
+//!
+//! A *step* is the handling of one input or timeout. Services never call each other: they emit
+//! internal events, which this module offers to all services until none is left. The records of the
+//! whole step then go to the disk in a single append.
 
-use covey_types::time::Now;
+use covey_types::{ids::NodeId, time::Now};
 
 use super::{local_view, migration_context};
 use crate::{
     event_store::StoreContext,
+    membership::{Membership, Roster},
     node::Node,
     outbox::{Effect, InternalEvent},
     records::{NodeRecordKey, SharedKey, SharedValue},
@@ -17,6 +22,7 @@ impl Node {
     pub(super) fn finish(&mut self, now: Now) {
         self.process_events(now);
         self.registry.send_lease_requests(&mut self.out);
+
         if self.out.take_leading_epoch() {
             // The epoch is later than every stored stamp. Rewriting a shared value stores a newer
             // stamp, so that the clock, and with it the epochs, do not go back after a restart.
@@ -24,12 +30,14 @@ impl Node {
             self.out.write_shared(SharedKey::NodeName(self.me), name);
             self.process_events(now);
         }
+
         // Commands that only waited for a name change no state, so their replies need not wait for
         // the disk.
         for (ticket, result) in self.registry.take_answers() {
             self.out.effect(Effect::Reply { ticket, result });
         }
         self.settle_events(now);
+
         let records = self.out.take_records();
         let replies = std::mem::take(&mut self.replies);
         if records.is_empty() {
@@ -38,6 +46,8 @@ impl Node {
             }
             return;
         }
+
+        // The replies are released by `on_appended`, when the records are durable.
         let ticket = self.out.ticket();
         self.events.on_append(ticket);
         self.migration.on_append(ticket);
@@ -48,34 +58,28 @@ impl Node {
 
     /// Answers commands that waited for replicas of events, and drops expired events.
     fn settle_events(&mut self, now: Now) {
-        let me = self.me;
-        let roster = &self.roster;
-        let membership = &self.membership;
-        let context = || {
-            let mut other_members = roster.iter().filter(|(node, _)| *node != me).peekable();
-            if other_members.peek().is_none() {
-                StoreContext::Single
-            } else if other_members.any(|(node, _)| membership.state(node).is_present()) {
-                StoreContext::PeerUp
-            } else {
-                StoreContext::PeersDown
-            }
-        };
-        self.events.finish_step(now, context, &mut self.out);
+        self.events.finish_step(
+            now,
+            || store_context(self.me, &self.roster, &self.membership),
+            &mut self.out,
+        );
     }
 
     /// Offers internal events to the services and lets the services act, until no event is left.
     pub(super) fn process_events(&mut self, now: Now) {
         let mut remaining_events = Self::MAX_EVENTS_PER_STEP;
+
         loop {
             while let Some(event) = self.out.poll_internal_event() {
                 remaining_events = remaining_events.saturating_sub(1);
                 assert!(remaining_events > 0, "the step does not terminate");
                 self.offer(now, event);
             }
+
             self.take_pairing_outputs(now);
             let view = local_view!(self);
             self.supervision.reconcile(now, view, &mut self.out);
+
             // The data service reads the published status of the local agents, so it runs only once
             // all pending records are published.
             if self.out.is_settled() {
@@ -84,8 +88,10 @@ impl Node {
             if self.supervision.is_settled() {
                 self.secrets.distribute(&self.key, view, &mut self.out);
             }
+
             let context = migration_context!(self);
             self.migration.advance(now, context, &mut self.out);
+
             if self.out.is_settled() {
                 return;
             }
@@ -95,10 +101,12 @@ impl Node {
     /// Offers an internal event to every service, in the order listed in the documentation of
     /// `node`.
     fn offer(&mut self, now: Now, event: InternalEvent) {
+        // The node itself reacts first. The arms that return consume the event.
         match &event {
             InternalEvent::PublishRecord(..) | InternalEvent::WriteShared(..) => {
                 return self.write(now, event);
             }
+            // Every member notices a change of liveness, but only a few witnesses record it.
             InternalEvent::Event(None, kind) if !self.is_witness_of(kind) => return,
             InternalEvent::Event(actor, kind) => {
                 return self.events.append(now, *actor, kind.clone(), &mut self.out);
@@ -147,6 +155,7 @@ impl Node {
             InternalEvent::Awake => self.run_deferred_commands(now),
             _ => {}
         }
+
         self.registry.on_internal_event(now, &event, &self.gossip, &mut self.out);
         let view = local_view!(self);
         self.supervision.on_internal_event(now, &event, view, &mut self.out);
@@ -182,5 +191,16 @@ impl Node {
         for (ticket, actor, command) in std::mem::take(&mut self.deferred_commands) {
             self.on_command(now, ticket, actor, command);
         }
+    }
+}
+
+/// Tells the event store whether another member could take a copy of this node's events.
+fn store_context(me: NodeId, roster: &Roster, membership: &Membership) -> StoreContext {
+    if roster.iter().all(|(node, _)| node == me) {
+        StoreContext::Single
+    } else if roster.iter().any(|(node, _)| node != me && membership.state(node).is_present()) {
+        StoreContext::PeerUp
+    } else {
+        StoreContext::PeersDown
     }
 }

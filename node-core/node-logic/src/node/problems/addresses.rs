@@ -9,29 +9,57 @@ use covey_types::{agent::AgentSpec, alert::Subject};
 
 use crate::problems::{ProblemKind, ProblemView};
 
+/// Host name or port number that an agent claims.
+struct Address {
+    /// The address as people read it.
+    label: String,
+    /// Port number; `None` for a host name.
+    port: Option<u16>,
+}
+
 /// Returns a problem for each agent that shares an address with an earlier one.
 pub(super) fn problems(specs: Vec<&AgentSpec>) -> Vec<ProblemView> {
     let mut owners = BTreeMap::new();
     let mut problems = Vec::new();
 
-    for spec @ AgentSpec { name, ports, .. } in specs {
-        let hosts = ports.iter().flat_map(|port| port.hosts.iter().cloned());
-        let numbers = ports.iter().filter_map(|port| port.published.or(port.tcp_number()));
+    for spec in specs {
+        let name = &spec.name;
+
+        // The first agent that claims an address owns it. Only an agent's last clash is reported.
         let mut clash = None;
-        let numbers = numbers.map(|number| (format!("port {number}"), Some(number)));
-        for (address, number) in hosts.map(|host| (host, None)).chain(numbers) {
-            let owner = *owners.entry(address.clone()).or_insert(spec);
-            if owner.name != *name && !number.is_some_and(|it| spec.may_share_port(owner, it)) {
-                clash = Some(format!("{} and {name} both use {address}", owner.name));
+        for Address { label, port } in claimed_addresses(spec) {
+            let owner = *owners.entry(label.clone()).or_insert(spec);
+            let is_permitted =
+                owner.name == *name || port.is_some_and(|port| spec.may_share_port(owner, port));
+            if !is_permitted {
+                clash = Some(format!("{} and {name} both use {label}", owner.name));
             }
         }
 
-        problems.extend(clash.map(|text| {
-            ProblemView::new(ProblemKind::PortBlocked, Subject::Agent(name.clone()), text)
-                .detail("Clients reach only one of them there. Edit either agent, and give it another address.")
-        }));
+        if let Some(text) = clash {
+            let subject = Subject::Agent(name.clone());
+            let detail = "Clients reach only one of them there. Edit either agent, and give it \
+                          another address.";
+            problems.push(ProblemView::new(ProblemKind::PortBlocked, subject, text).detail(detail));
+        }
     }
+
     problems
+}
+
+/// Returns the host names of an agent, followed by its port numbers.
+fn claimed_addresses(spec: &AgentSpec) -> Vec<Address> {
+    let mut addresses = Vec::new();
+    for host in spec.ports.iter().flat_map(|port| &port.hosts) {
+        addresses.push(Address { label: host.clone(), port: None });
+    }
+
+    for port in &spec.ports {
+        if let Some(number) = port.published.or(port.tcp_number()) {
+            addresses.push(Address { label: format!("port {number}"), port: Some(number) });
+        }
+    }
+    addresses
 }
 
 #[cfg(test)]

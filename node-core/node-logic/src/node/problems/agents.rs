@@ -1,4 +1,8 @@
 //! Problems of agents that should run.
+//!
+//! Each agent gets at most one problem here. An agent with a host may crash, have a failing
+//! service, or lack a node to fail over to. An agent without a host is a problem only if waiting
+//! will not help.
 
 use covey_types::{
     agent::{AgentExit, AgentPhase, AgentStatus},
@@ -9,7 +13,7 @@ use covey_types::{
 
 use crate::{
     node::{
-        Node, NodeView,
+        Node,
         health::{CrashState, crash_state, has_failed_check, service_fault},
         requirements::no_failover_problem,
     },
@@ -22,65 +26,97 @@ impl Node {
     pub(super) fn agent_problems(&self) -> Vec<ProblemView> {
         let candidates = self.supervision.candidates(self.local_view());
         let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
-        self.specs()
-            .flat_map(|spec| spec.instances())
-            .filter_map(|name| desired_state(&self.gossip, &name))
-            .filter(|desired| desired.intent.run)
-            .filter_map(|desired_agent| match inputs.reported_holder(&desired_agent) {
-                Some((host, status)) => crash_problem(&desired_agent.name, status, self.now.wall)
-                    .map(|problem| offer_move(problem, &desired_agent, host, inputs))
-                    .or_else(|| service_problem(&desired_agent.name, status))
-                    .or_else(|| no_failover_problem(&desired_agent, host, inputs)),
+
+        let mut problems = Vec::new();
+        for name in self.specs().flat_map(|spec| spec.instances()) {
+            let Some(desired) = desired_state(&self.gossip, &name) else { continue };
+            if !desired.intent.run {
+                continue;
+            }
+
+            let problem = match inputs.reported_holder(&desired) {
+                Some((host, status)) => self.hosted_problem(&desired, host, status, inputs),
                 // A computer that is away cannot tell whether its agents run on the nodes at home.
                 None if self.is_away() => None,
-                None => self.unplaced_problem(&desired_agent, inputs),
-            })
-            .collect()
+                None => self.unplaced_problem(&desired, inputs),
+            };
+            problems.extend(problem);
+        }
+
+        problems
     }
 
-    /// Returns the problem of an agent without a node; `None` if the agent will start without action
-    /// by a person.
+    /// Returns the most serious problem of an agent that is placed on `host`.
+    fn hosted_problem(
+        &self,
+        desired: &DesiredState<'_>,
+        host: NodeId,
+        status: &AgentStatus,
+        inputs: DecisionInputs<'_>,
+    ) -> Option<ProblemView> {
+        if let Some(problem) = crash_problem(&desired.name, status, self.now.wall) {
+            return Some(offer_move(problem, desired, host, inputs));
+        }
+
+        service_problem(&desired.name, status)
+            .or_else(|| no_failover_problem(desired, host, inputs))
+    }
+
+    /// Returns the problem of an agent without a node; `None` if the agent will start without
+    /// action by a person.
     fn unplaced_problem(
         &self,
         desired: &DesiredState<'_>,
         inputs: DecisionInputs<'_>,
     ) -> Option<ProblemView> {
+        if let Some((_, exit)) = inputs.failure(desired) {
+            return Some(self.failed_start_problem(desired, &exit));
+        }
+
         let name = &desired.name;
-        let problem = |text: String| {
-            ProblemView::new(ProblemKind::AgentUnplaced, Subject::Agent(name.clone()), text)
-                .remedy(Remedy::view_placement(name))
-        };
-        let Some((_, exit)) = inputs.failure(desired) else {
-            let reasons = inputs.waiting_reasons(desired, true);
-            if let Some(problem) =
-                reasons.iter().find_map(|reason| self.dependency_problem(name, reason, inputs))
-            {
+        let reasons = inputs.waiting_reasons(desired, true);
+        for reason in &reasons {
+            if let Some(problem) = self.dependency_problem(name, reason, inputs) {
                 return Some(problem);
             }
-            let detail = inputs.sentence(reasons.iter().find(|reason| is_lasting(reason))?);
-            let mut problem = problem(format!("No computer can run {name}")).detail(detail);
-            problem.waits_for = reasons.iter().find_map(|reason| {
-                let (HoldReason::PinAway(node) | HoldReason::Frozen(node)) = reason else {
-                    return None;
-                };
-                Some(*node)
-            });
-            let remedy = reasons.contains(&HoldReason::Nowhere).then(|| self.uncordon_remedy());
-            return Some(remedy.flatten().into_iter().fold(problem, ProblemView::remedy));
-        };
-        let problem = problem(format!("{name} cannot start"));
+        }
+
+        let lasting_reason = reasons.iter().find(|reason| is_lasting(reason))?;
+        let mut problem = placement_problem(name, format!("No computer can run {name}"))
+            .detail(inputs.sentence(lasting_reason));
+        problem.waits_for = reasons.iter().find_map(|reason| match reason {
+            HoldReason::PinAway(node) | HoldReason::Frozen(node) => Some(*node),
+            _ => None,
+        });
+
+        if reasons.contains(&HoldReason::Nowhere)
+            && let Some(remedy) = self.uncordon_remedy()
+        {
+            problem = problem.remedy(remedy);
+        }
+        Some(problem)
+    }
+
+    /// Returns the problem of an agent whose start has failed on every node that may run it.
+    fn failed_start_problem(&self, desired: &DesiredState<'_>, exit: &AgentExit) -> ProblemView {
+        let name = &desired.name;
+        let problem = placement_problem(name, format!("{name} cannot start"));
+
         if let Some(secret) = self.unset_secret(desired) {
             let detail = format!("The secret {secret} is not set.");
-            return Some(problem.detail(detail).remedy(Remedy::set_secret(secret)));
+            return problem.detail(detail).remedy(Remedy::set_secret(secret));
         }
+
         // A hosted API that refuses its key names the secret in the error.
         let detail = exit.reason.to_string();
         let secret = desired.spec.secrets.iter().find(|secret| detail.contains(secret.as_str()));
-        let remedy = secret.map(Remedy::set_secret);
-        Some(remedy.into_iter().fold(problem.detail(detail), ProblemView::remedy))
+        match secret {
+            Some(secret) => problem.detail(detail).remedy(Remedy::set_secret(secret)),
+            None => problem.detail(detail),
+        }
     }
 
-    /// Returns the problem of an agent that waits for one which only a person can start.
+    /// Returns the problem of an agent that waits for another agent, which only a person can start.
     fn dependency_problem(
         &self,
         name: &Name,
@@ -90,13 +126,11 @@ impl Node {
         let (HoldReason::Dependency(other) | HoldReason::Affinity(other)) = reason else {
             return None;
         };
-        let is_at_rest = |instance: Name| {
-            inputs.desired_state(&instance).is_some_and(|desired| !desired.intent.run)
-                || inputs
-                    .holder(&instance)
-                    .is_some_and(|(_, status)| status.phase == AgentPhase::Finished)
-        };
-        if !is_at_rest(other.clone()) && !self.spec(other)?.instances().all(is_at_rest) {
+
+        // `other` names either a single instance, or a specification with replicas.
+        let needs_person = is_at_rest(other, inputs)
+            || self.spec(other)?.instances().all(|instance| is_at_rest(&instance, inputs));
+        if !needs_person {
             return None;
         }
 
@@ -107,13 +141,27 @@ impl Node {
         Some(problem.remedy(Remedy::resume_agent(other)))
     }
 
-    /// Returns the remedy for a live member that takes no agents, as after an interrupted retirement.
+    /// Returns the remedy for a live member that takes no agents, as after an interrupted
+    /// retirement.
     fn uncordon_remedy(&self) -> Option<Remedy> {
-        let is_cordoned =
-            |node: &NodeView| self.membership.is_present(node.id) && node.scheduling.is_some();
-        let node = self.nodes().into_iter().find(is_cordoned)?;
+        let node = self
+            .nodes()
+            .into_iter()
+            .find(|node| self.membership.is_present(node.id) && node.scheduling.is_some())?;
         Some(Remedy::uncordon(node.id, &node.name))
     }
+}
+
+fn placement_problem(name: &Name, text: String) -> ProblemView {
+    ProblemView::new(ProblemKind::AgentUnplaced, Subject::Agent(name.clone()), text)
+        .remedy(Remedy::view_placement(name))
+}
+
+/// Returns `true` if an instance was stopped or has finished.
+fn is_at_rest(instance: &Name, inputs: DecisionInputs<'_>) -> bool {
+    let is_stopped = inputs.desired_state(instance).is_some_and(|desired| !desired.intent.run);
+    is_stopped
+        || inputs.holder(instance).is_some_and(|(_, status)| status.phase == AgentPhase::Finished)
 }
 
 /// Returns the problem of an agent that failed, or has not recovered from its exits.
@@ -123,6 +171,7 @@ fn crash_problem(name: &Name, status: &AgentStatus, now: Wall) -> Option<Problem
         CrashState::FailedCheck => ProblemKind::AgentUnhealthy,
         CrashState::Looping => ProblemKind::AgentRestarting,
     };
+
     let fault = if has_failed_check(status) { "fails its health check" } else { "keeps crashing" };
     let text = format!("{name} {fault}");
     let exit = status.last_exit.as_ref();
@@ -138,13 +187,19 @@ fn offer_move(
     host: NodeId,
     inputs: DecisionInputs<'_>,
 ) -> ProblemView {
+    if desired.spec.is_pinned() {
+        return problem;
+    }
+
+    // A fixed computer is preferred to a portable one.
     let ratings = inputs.rate_nodes(desired);
-    let others = ratings.iter().filter(|rating| rating.node != host && rating.excluded.is_empty());
-    let target = others
+    let target = ratings
+        .iter()
+        .filter(|rating| rating.node != host && rating.excluded.is_empty())
         .filter_map(|rating| inputs.candidate(rating.node))
         .min_by_key(|candidate| candidate.summary.is_none_or(|summary| summary.portable));
 
-    match target.filter(|_| !desired.spec.is_pinned()) {
+    match target {
         Some(target) => {
             problem.remedy(Remedy::move_agent(&desired.name, target.node, &target.title()))
         }

@@ -1,4 +1,9 @@
 //! Alerts: the shared record of lasting problems, and of their ends.
+//!
+//! A problem that stays open for a while gets an alert, on which the notifications are based. Each
+//! recurrence of the problem is a new *episode* of the same alert. One member, the *steward*,
+//! writes the alerts of the problems that every node can derive. A node that alone sees a problem
+//! writes the alert itself, as its *reporter*.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -31,6 +36,7 @@ impl Node {
     /// Handles the measurements of a second, and reconciles the alerts with the list of problems.
     pub(in crate::node) fn on_measured(&mut self, now: Now, breaches: Vec<Breach>) {
         self.breaches = breaches;
+
         if !self.can_judge() {
             self.problem_watch = ProblemWatch::default();
             self.deliveries.retain(&[]);
@@ -40,26 +46,32 @@ impl Node {
             return;
         }
 
+        // Only the steward sends notifications, so any other node forgets its failed deliveries.
         let is_steward = self.is_alert_steward();
-        self.deliveries.retain(if is_steward {
-            self.settings.alert_targets.as_slice()
+        if is_steward {
+            self.deliveries.retain(self.settings.alert_targets.as_slice());
         } else {
-            &[]
-        });
+            self.deliveries.retain(&[]);
+        }
 
         let problems = self.detected_problems(&self.nodes());
         let open = open_by_key(&problems);
-        let absent: BTreeMap<ProblemKey, Alert> = alerts(&self.gossip)
-            .filter(|(key, alert)| alert.is_active() && !open.contains_key(key))
-            .filter(|(_, alert)| self.owns(alert))
-            .map(|(key, alert)| (key, alert.clone()))
-            .collect();
-        let mut endings: BTreeMap<&ProblemKey, String> =
-            absent.keys().filter_map(|key| Some((key, self.ending(key, &problems)?))).collect();
+
+        // A problem that has left the list counts as ended only if there is evidence of its end.
+        let absent = self.alerts_without_problem(&open);
+        let mut endings = BTreeMap::new();
+        for key in absent.keys() {
+            if let Some(text) = self.ending(key, &problems) {
+                endings.insert(key, text);
+            }
+        }
 
         // The delay of a consequence starts when its cause is gone.
-        let causes = open.iter().filter(|(_, problem)| !self.is_consequence(problem));
-        let causes: Vec<&ProblemKey> = causes.map(|(key, _)| key).collect();
+        let causes: Vec<&ProblemKey> = open
+            .iter()
+            .filter(|(_, problem)| !self.is_consequence(problem))
+            .map(|(key, _)| key)
+            .collect();
         self.problem_watch.observe(now, is_steward, causes.into_iter(), endings.keys().copied());
 
         for (key, problem) in &open {
@@ -71,32 +83,50 @@ impl Node {
         self.delete_spent_dismissals(&problems);
     }
 
-    /// Returns `false` while this node would blame the members for its own absence.
-    pub(super) fn can_judge(&self) -> bool {
-        let is_alone = self.present() == 1 && self.members().count() > 1;
-        let is_outside = || {
-            self.is_away()
-                || self.membership.has_lost_witness(self.now)
-                || self.is_portable() && self.local_view().is_isolated()
-        };
-        self.supervision.is_settled() && !(is_alone && is_outside())
+    /// Returns the active alerts that this node may end, and whose problem is no longer `open`.
+    fn alerts_without_problem(
+        &self,
+        open: &BTreeMap<ProblemKey, &ProblemView>,
+    ) -> BTreeMap<ProblemKey, Alert> {
+        alerts(&self.gossip)
+            .filter(|(key, alert)| alert.is_active() && !open.contains_key(key) && self.owns(alert))
+            .map(|(key, alert)| (key, alert.clone()))
+            .collect()
     }
 
-    /// Returns `true` if this node is the steward of alerts and notifications. Operators come first,
-    /// because they can read the credentials, and among them the computers that stay at home.
-    pub(super) fn is_alert_steward(&self) -> bool {
-        let candidates = || {
-            let members = self.roster.iter();
-            members
-                .filter(|(node, role)| *role >= Role::Worker && self.membership.is_present(*node))
-        };
-        let rank = |(node, role): (NodeId, Role)| {
-            (role >= Role::Operator, !self.local_view().is_portable(node))
-        };
+    /// Returns `false` while this node would blame the members for its own absence.
+    pub(super) fn can_judge(&self) -> bool {
+        if !self.supervision.is_settled() {
+            return false;
+        }
 
-        let best_rank = candidates().map(rank).max();
-        let best = candidates().filter(|member| Some(rank(*member)) == best_rank);
-        placement::steward("alerts", best.map(|(node, _)| node)) == Some(self.me)
+        let is_alone = self.present() == 1 && self.members().count() > 1;
+        if !is_alone {
+            return true;
+        }
+
+        let is_outside = self.is_away()
+            || self.membership.has_lost_witness(self.now)
+            || (self.is_portable() && self.local_view().is_isolated());
+        !is_outside
+    }
+
+    /// Returns `true` if this node is the steward of alerts and notifications.
+    ///
+    /// Operators come first, because they can read the credentials. Among them, the computers that
+    /// stay at home are preferred.
+    pub(super) fn is_alert_steward(&self) -> bool {
+        let mut by_rank: BTreeMap<_, Vec<NodeId>> = BTreeMap::new();
+        for (node, role) in self.roster.iter() {
+            if role >= Role::Worker && self.membership.is_present(node) {
+                let is_operator = role >= Role::Operator;
+                let stays_at_home = !self.local_view().is_portable(node);
+                by_rank.entry((is_operator, stays_at_home)).or_default().push(node);
+            }
+        }
+
+        let Some((_, best_nodes)) = by_rank.pop_last() else { return false };
+        placement::steward("alerts", best_nodes) == Some(self.me)
     }
 
     /// Adds the lasting problems that only other members see.
@@ -111,8 +141,11 @@ impl Node {
             if !self.is_upheld(alert) || alert.kind == ProblemKind::CutOff {
                 continue;
             }
-            let is_listed = |it: &ProblemView| !it.is_notice() && it.key().as_ref() == Some(&key);
-            if problems.iter().any(is_listed) {
+
+            let is_listed = problems
+                .iter()
+                .any(|listed| !listed.is_notice() && listed.key().as_ref() == Some(&key));
+            if is_listed {
                 continue;
             }
 
@@ -123,10 +156,11 @@ impl Node {
             problem.severity = alert.severity;
             problem.since = alert.since;
 
-            let is_summary = |it: &&mut ProblemView| {
-                it.rule.is_none() && it.subject == key.subject && is_disk_fault(alert.kind)
-            };
-            match problems.iter_mut().find(is_summary) {
+            // A member's own report of a disk fault replaces the summary that this node derived.
+            let summary = problems.iter_mut().find(|listed| {
+                is_disk_fault(alert.kind) && listed.rule.is_none() && listed.subject == key.subject
+            });
+            match summary {
                 Some(summary) => *summary = ProblemView { kind: summary.kind, ..problem },
                 None => problems.push(problem),
             }
@@ -149,13 +183,17 @@ impl Node {
         episode
     }
 
+    /// Raises the alert of an open problem once it is due, and then keeps the alert up to date.
     fn on_open_problem(&mut self, key: &ProblemKey, problem: &ProblemView, all: &[ProblemView]) {
         let may_write =
             self.roster.role(self.me) >= Some(Role::Worker) || key.subject.node() == Some(self.me);
         let is_in_charge = may_write && (self.is_alert_steward() || self.is_local(key, problem));
+
         let Some(stored) = key.active_alert(&self.gossip) else {
-            let has_lasted = |delay| self.problem_watch.is_open_for(key, delay, self.now.at);
-            if is_in_charge && self.alert_delay(key, problem, all).is_some_and(has_lasted) {
+            if is_in_charge
+                && let Some(delay) = self.alert_delay(key, problem, all)
+                && self.problem_watch.is_open_for(key, delay, self.now.at)
+            {
                 self.raise_alert(key, problem);
             }
             return;
@@ -169,17 +207,25 @@ impl Node {
             return;
         }
 
+        // The reporter refreshes its own alert. The node in charge adopts an alert that no present
+        // member upholds.
         let is_own_report = stored.reporter == Some(self.me);
-        if is_own_report || is_in_charge && !self.is_upheld(stored) {
+        if is_own_report || (is_in_charge && !self.is_upheld(stored)) {
             let alert =
                 Alert { raised: stored.raised, ..self.alert_for(key, problem, stored.episode) };
             self.write_alert(key, alert);
         }
     }
 
+    /// Ends the alert of a problem that has left the list, or keeps it pending while the end is
+    /// uncertain.
     fn on_absent_problem(&mut self, key: &ProblemKey, alert: &Alert, ending: Option<String>) {
-        let Some(text) = ending.filter(|_| self.is_end_certain(key, alert)) else {
-            return self.write_alert(key, Alert { state: AlertState::Pending, ..alert.clone() });
+        let text = match ending {
+            Some(text) if self.is_end_certain(key, alert) => text,
+            _ => {
+                self.write_alert(key, Alert { state: AlertState::Pending, ..alert.clone() });
+                return;
+            }
         };
 
         self.out.event(EventKind::ProblemEnded {
@@ -204,8 +250,10 @@ impl Node {
             let is_failing_over = self.is_failing_over(key.subject.node()?, all);
             return Some(if is_failing_over { delay.max(FAILOVER_TIME) } else { delay });
         }
+
         if key.rule == AlertRule::Restarts {
-            return (self.settings.alert_restarts > 0).then_some(self.settings.alert_after);
+            let is_enabled = self.settings.alert_restarts > 0;
+            return if is_enabled { Some(self.settings.alert_after) } else { None };
         }
 
         // A breach has lasted already, and an auction may close within the delay.
@@ -214,25 +262,31 @@ impl Node {
         Some(if is_due { Duration::ZERO } else { self.settings.alert_after })
     }
 
+    /// Returns `true` if a problem has been gone for long enough, and this node would have noticed
+    /// if it were still there.
     fn is_end_certain(&self, key: &ProblemKey, alert: &Alert) -> bool {
         if key.rule == AlertRule::NodeLost {
             return true;
         }
 
-        let thresholds = AlertThresholds::of(key.rule, &self.settings);
-        let detection_time =
-            DETECTION_TIME + thresholds.map_or(Duration::ZERO, |it| it.raise_after);
-        // The end of a breach has lasted already.
-        let has_lasted = alert.kind == ProblemKind::Threshold && !key.rule.is_agent_outage()
+        let detection_time = match AlertThresholds::of(key.rule, &self.settings) {
+            Some(thresholds) => DETECTION_TIME + thresholds.raise_after,
+            None => DETECTION_TIME,
+        };
+
+        // The end of a breach has lasted already when the measurements report it.
+        let is_breach = alert.kind == ProblemKind::Threshold && !key.rule.is_agent_outage();
+        let has_lasted = is_breach
             || self.problem_watch.is_ended_for(key, self.settings.alert_clear_after, self.now.at);
         has_lasted && self.problem_watch.would_see(key, detection_time, self.now.at)
     }
 
     /// Returns `true` if this node decides about the end of an alert.
     fn owns(&self, alert: &Alert) -> bool {
-        match alert.reporter.filter(|node| self.roster.role(*node).is_some()) {
-            Some(reporter) => reporter == self.me,
-            None => self.is_alert_steward(),
+        match alert.reporter {
+            Some(reporter) if self.roster.role(reporter).is_some() => reporter == self.me,
+            // The steward also inherits the alerts of a reporter that is no longer a member.
+            _ => self.is_alert_steward(),
         }
     }
 
@@ -249,8 +303,9 @@ impl Node {
     }
 
     fn alert_for(&self, key: &ProblemKey, problem: &ProblemView, episode: u64) -> Alert {
-        let reporter = self.is_local(key, problem).then_some(self.me);
+        let reporter = if self.is_local(key, problem) { Some(self.me) } else { None };
         let problem = self.for_other_screens(problem);
+
         Alert {
             episode,
             raised: self.now.wall,
@@ -264,7 +319,8 @@ impl Node {
         }
     }
 
-    /// Names this node in the problems that it has while no other node is reachable.
+    /// Words a problem for readers elsewhere. The problems that this node has while it reaches no
+    /// other node get its name, in place of "this computer".
     pub(super) fn for_other_screens(&self, problem: &ProblemView) -> ProblemView {
         if matches!(problem.kind, ProblemKind::CutOff | ProblemKind::NoQuorum) {
             return problem.clone().on_computer(&self.profile.name);
@@ -272,6 +328,7 @@ impl Node {
         problem.clone()
     }
 
+    /// Writes an alert, unless it is stored already in this form.
     fn write_alert(&mut self, key: &ProblemKey, alert: Alert) {
         if key.alert(&self.gossip) != Some(&alert) {
             let key = SharedKey::Alert(key.rule, key.subject.clone());
@@ -282,11 +339,19 @@ impl Node {
 
 /// Returns the first problem of each key, without notices.
 pub(super) fn open_by_key(problems: &[ProblemView]) -> BTreeMap<ProblemKey, &ProblemView> {
-    let open = problems.iter().rev().filter(|problem| !problem.is_notice());
-    open.filter_map(|problem| Some((problem.key()?, problem))).collect()
+    let mut open = BTreeMap::new();
+    for problem in problems {
+        if !problem.is_notice()
+            && let Some(key) = problem.key()
+        {
+            open.entry(key).or_insert(problem);
+        }
+    }
+    open
 }
 
-/// Returns the remedy for a problem of another node, whose own remedies would act on this one.
+/// Returns the remedy for a problem of another node. The reporter's own remedies cannot be reused,
+/// because they would act on this node.
 fn remote_remedy(
     kind: ProblemKind,
     subject: &Subject,

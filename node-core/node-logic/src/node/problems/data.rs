@@ -1,7 +1,12 @@
 //! Problems of agents' data, and the data that an operation would lose or strand.
+//!
+//! The data folder of an agent is copied to other members as snapshots. Its *holder* is the node
+//! that used it last, and a *conflict* is a snapshot with changes that the running agent lacks.
+//! This module words the state of the data for people: as problems, and as *stakes*, which warn of
+//! what a move, a removal or a stop would put at risk.
 
 use covey_types::{
-    agent::{Confirmation, DataSetId, DataSnapshot, HolderState, replica::base_of},
+    agent::{Confirmation, DataSetId, HolderState, replica::base_of},
     alert::Subject,
     ids::{Name, NodeId},
 };
@@ -17,47 +22,65 @@ use crate::{
 impl Node {
     /// Returns the problems of all data.
     pub(super) fn data_problems(&self, nodes: &[NodeView]) -> Vec<ProblemView> {
-        let problems_of = |(name, mut status): (Name, DataStatus)| {
-            let originals = self.originals_problem(&name, nodes);
-            if originals.is_some() {
-                let reported = Lineage::of(&name, self.local_view()).undecided_originals();
-                status.conflicts.retain(|conflict| Some(&conflict.snapshot) != reported);
-            }
-
-            // A computer that is away cannot tell whether its agents run on the nodes at home.
-            let wait = status.wait.as_ref().filter(|_| !self.is_away());
-            let wait = wait.map(|wait| self.waiting_problem(&name, wait, nodes));
-            // A missing second copy is not reported separately while the agent waits for its data.
-            let is_covered =
-                |risk: &&DataRisk| wait.is_some() && matches!(risk, DataRisk::NoSecondCopy { .. });
-            let risk = status.risk.as_ref().filter(|risk| !is_covered(risk));
-            // The shell reports all damaged snapshots of this node, also older ones.
-            let risk = risk.filter(|risk| **risk != DataRisk::Damaged { node: self.me });
-            let risk = risk.map(|risk| risk_problem(&name, risk, status.confirmation, nodes));
-            let unconfirmed = unconfirmed_problem(&name, &status, nodes);
-            let conflicts = [
-                conflict_problem(&name, &status.conflicts, nodes),
-                self.unused_data_problem(&name, &status),
-            ];
-            [
-                wait,
-                originals,
-                unconfirmed,
-                risk,
-                conflicts.into_iter().flatten().min_by_key(ProblemView::is_notice),
-            ]
-        };
-        self.data_statuses().flat_map(problems_of).flatten().collect()
+        self.data_statuses()
+            .flat_map(|(name, status)| self.data_problems_of(&name, status, nodes))
+            .collect()
     }
 
+    /// Returns the problems of one agent's data, with each cause reported only once.
+    fn data_problems_of(
+        &self,
+        name: &Name,
+        mut status: DataStatus,
+        nodes: &[NodeView],
+    ) -> Vec<ProblemView> {
+        let mut problems = Vec::new();
+
+        // A computer that is away cannot tell whether its agents run on the nodes at home.
+        let wait = if self.is_away() { None } else { status.wait.as_ref() };
+        if let Some(wait) = wait {
+            problems.push(self.waiting_problem(name, wait, nodes));
+        }
+
+        // The conflict in a stack's original folders is not listed again with the other conflicts.
+        if let Some(problem) = self.originals_problem(name, nodes) {
+            problems.push(problem);
+            let reported = Lineage::of(name, self.local_view()).undecided_originals();
+            status.conflicts.retain(|conflict| Some(&conflict.snapshot) != reported);
+        }
+
+        problems.extend(unconfirmed_problem(name, &status, nodes));
+
+        match &status.risk {
+            // A missing second copy is not reported separately while the agent waits for its data.
+            Some(DataRisk::NoSecondCopy { .. }) if wait.is_some() => {}
+            // The shell reports all damaged snapshots of this node, including older ones.
+            Some(DataRisk::Damaged { node }) if *node == self.me => {}
+            Some(risk) => problems.push(risk_problem(name, risk, status.confirmation, nodes)),
+            None => {}
+        }
+
+        // These two are of the same kind, so only one is listed: a problem rather than a notice.
+        let conflict = conflict_problem(name, &status.conflicts, nodes);
+        let unused = self.unused_data_problem(name, &status);
+        problems.extend(conflict.into_iter().chain(unused).min_by_key(ProblemView::is_notice));
+
+        problems
+    }
+
+    /// Returns the problem of an agent that waits for the absent holder of its data.
     fn waiting_problem(&self, name: &Name, wait: &DataWait, nodes: &[NodeView]) -> ProblemView {
         let candidates = self.supervision.candidates(self.local_view());
         let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
-        let target =
-            match desired_state(&self.gossip, name).map(|desired| inputs.choose(&desired, false)) {
-                Some(TargetChoice::Node(node)) if node != wait.holder => Some(name_of(node, nodes)),
-                Some(_) | None => None,
-            };
+
+        // The remedy names the node on which the agent would continue without the holder.
+        let choice =
+            desired_state(&self.gossip, name).map(|desired| inputs.choose(&desired, false));
+        let target = match choice {
+            Some(TargetChoice::Node(node)) if node != wait.holder => Some(name_of(node, nodes)),
+            _ => None,
+        };
+
         let holder = name_of(wait.holder, nodes);
         let offer_time = wait.offer.as_ref().map(|offer| offer.taken);
         let remedy = if wait.needs_holder {
@@ -65,6 +88,7 @@ impl Node {
         } else {
             Remedy::accept_loss(name, &holder, target.as_deref(), offer_time)
         };
+
         let text = format!("{name} waits for {holder}, which may have its newest data");
         let problem = agent_problem(ProblemKind::DataWaiting, name, text);
         ProblemView { waits_for: Some(wait.holder), ..problem }
@@ -75,17 +99,18 @@ impl Node {
     /// Returns the problem of data that no agent uses, although no person has removed its agent.
     /// Concurrent edits, a join and the revocation of an owner leave such data.
     fn unused_data_problem(&self, name: &Name, status: &DataStatus) -> Option<ProblemView> {
-        let is_unused = |tip: &&DataSnapshot| {
+        let unused = status.earlier.iter().map(|stored| &stored.snapshot).find(|tip| {
             let removal = self.gossip.shared().get(&SharedKey::RemovedData(tip.version.set));
             tip.files.count > 0 && removal.is_none()
-        };
-        let unused = status.earlier.iter().map(|stored| &stored.snapshot).find(is_unused)?;
+        })?;
 
+        // A replica that was scaled away leaves its data behind, which is only worth a notice.
         let base = base_of(name).and_then(|base| stored_agent(&self.gossip, &base));
         let is_scaled_down = base.is_some_and(|(spec, intent)| {
             spec.data.is_some() && spec.replica_count() > 1 && intent.data_set == unused.version.set
         });
         let has_agent = base.is_some() || stored_agent(&self.gossip, name).is_some();
+
         let problem = if unused.version.set == DataSetId::RECOVERED {
             let text = format!("The list of snapshots of {name} was damaged; their files are kept");
             agent_problem(ProblemKind::DataConflict, name, text)
@@ -96,6 +121,7 @@ impl Node {
             let text = format!("{name} no longer exists, but its data is kept");
             agent_problem(ProblemKind::DataConflict, name, text).quiet()
         };
+
         Some(
             problem
                 .detail("You can download that data, restore it, or discard it.")
@@ -113,72 +139,112 @@ impl Node {
     #[must_use]
     pub fn data_at_stake(&self, operation: &Operation) -> Vec<DataAtStake> {
         let nodes = self.nodes();
-        let is_instance_of = |agent: &Name, name: &Name| {
-            agent == name || self.spec(agent).is_some_and(|spec| spec.name == *name)
-        };
-        let stakes_of = |name: &Name, kinds: &[ProblemKind]| {
-            let mut problems = self.data_problems(&nodes);
-            problems.retain(|problem| kinds.contains(&problem.kind) && !problem.is_notice());
-            let at_stake = |problem: ProblemView| {
-                let agent =
-                    problem.subject.agent().filter(|agent| is_instance_of(agent, name))?.clone();
-                Some(DataAtStake { agent, text: problem.text, is_lasting: true })
-            };
-            problems.into_iter().filter_map(at_stake).collect()
-        };
-        let failing = ProblemKind::SnapshotFailing;
-        let waiting = ProblemKind::DataWaiting;
+
         match operation {
-            Operation::Move(name) => stakes_of(name, &[failing, waiting]),
+            Operation::Move(name) => {
+                let kinds = [ProblemKind::SnapshotFailing, ProblemKind::DataWaiting];
+                self.stakes_from_problems(name, &kinds, &nodes)
+            }
             Operation::Remove(name) => {
-                let mut stakes: Vec<DataAtStake> =
-                    stakes_of(name, &[failing, waiting, ProblemKind::DataConflict]);
+                let kinds = [
+                    ProblemKind::SnapshotFailing,
+                    ProblemKind::DataWaiting,
+                    ProblemKind::DataConflict,
+                ];
+                let mut stakes = self.stakes_from_problems(name, &kinds, &nodes);
                 stakes.extend(self.outdated_originals(name, &nodes));
                 stakes
             }
-            Operation::Pin(name, to) => {
-                self.local_files(&nodes, |agent, home| is_instance_of(agent, name) && home != *to)
-            }
+            Operation::Pin(name, to) => self
+                .local_files(&nodes, |agent, home| self.is_instance_of(agent, name) && home != *to),
             Operation::Retire(node) => {
-                let local_files = self.local_files(&nodes, |_, home| home == *node);
-                [self.data_lost_with(*node, &nodes), local_files].concat()
+                let mut stakes = self.data_lost_with(*node, &nodes);
+                stakes.extend(self.local_files(&nodes, |_, home| home == *node));
+                stakes
             }
             Operation::Leave if nodes.len() <= 1 => Vec::new(),
-            Operation::Leave => {
-                let mut stakes = self.data_lost_with(self.me, &nodes);
-                // The new cluster gets a copy of the agents of this node's user, with the data that
-                // this node has.
-                let is_own = |agent: &Name| self.agent_owner(agent) == Some(self.me);
-                stakes.retain(|stake| !is_own(&stake.agent));
-                let own_agents = self.specs().flat_map(|spec| spec.instances()).filter(is_own);
-                stakes.extend(own_agents.filter_map(|agent| self.stake_of_copied_agent(agent)));
-                stakes
-            }
-            Operation::Stop => {
-                // The data stays on the disk, so stopping the last node strands nothing. A
-                // replication in progress completes before the node stops.
-                let mut stakes = self.data_lost_with(self.me, &nodes);
-                for name in self.data_names() {
-                    if stakes.iter().all(|stake| stake.agent != name || !stake.is_lasting) {
-                        stakes.extend(self.refused_copy(name, &nodes));
-                    }
-                }
+            Operation::Leave => self.stakes_of_leaving(&nodes),
+            Operation::Stop => self.stakes_of_stopping(&nodes),
+        }
+    }
 
-                let should_run =
-                    |name: &Name| self.agent(name).is_some_and(|agent| agent.should_run);
-                stakes.retain(|stake| {
-                    self.present() > 1 && stake.is_lasting && should_run(&stake.agent)
+    /// Returns `true` if `agent` is the agent `name`, or one of its replicas.
+    fn is_instance_of(&self, agent: &Name, name: &Name) -> bool {
+        agent == name || self.spec(agent).is_some_and(|spec| spec.name == *name)
+    }
+
+    /// Returns a stake for each open problem of these `kinds` that an instance of `name` has.
+    fn stakes_from_problems(
+        &self,
+        name: &Name,
+        kinds: &[ProblemKind],
+        nodes: &[NodeView],
+    ) -> Vec<DataAtStake> {
+        let mut stakes = Vec::new();
+        for problem in self.data_problems(nodes) {
+            if problem.is_notice() || !kinds.contains(&problem.kind) {
+                continue;
+            }
+
+            if let Some(agent) = problem.subject.agent()
+                && self.is_instance_of(agent, name)
+            {
+                stakes.push(DataAtStake {
+                    agent: agent.clone(),
+                    text: problem.text,
+                    is_lasting: true,
                 });
-                stakes
             }
         }
+        stakes
+    }
+
+    /// Returns the data at stake if this node leaves the cluster.
+    fn stakes_of_leaving(&self, nodes: &[NodeView]) -> Vec<DataAtStake> {
+        let mut stakes = self.data_lost_with(self.me, nodes);
+
+        // The agents of this node's user run other risks, because the new cluster gets a copy of
+        // them, with the data that this node has.
+        stakes.retain(|stake| self.agent_owner(&stake.agent) != Some(self.me));
+        for agent in self.specs().flat_map(|spec| spec.instances()) {
+            if self.agent_owner(&agent) == Some(self.me) {
+                stakes.extend(self.stake_of_copied_agent(agent));
+            }
+        }
+
+        stakes
+    }
+
+    /// Returns the data that the other members would lack while this node is stopped.
+    fn stakes_of_stopping(&self, nodes: &[NodeView]) -> Vec<DataAtStake> {
+        // The data stays on the disk, so stopping the last node strands nothing.
+        if self.present() <= 1 {
+            return Vec::new();
+        }
+
+        // A replication in progress completes before the node stops.
+        let mut stakes = self.data_lost_with(self.me, nodes);
+        stakes.retain(|stake| stake.is_lasting);
+
+        for name in self.data_names() {
+            if stakes.iter().all(|stake| stake.agent != name) {
+                stakes.extend(self.refused_copy(name, nodes));
+            }
+        }
+
+        stakes.retain(|stake| self.agent(&stake.agent).is_some_and(|agent| agent.should_run));
+        stakes
     }
 
     /// Returns the harm to an agent that both clusters have once this node has left.
     fn stake_of_copied_agent(&self, agent: Name) -> Option<DataAtStake> {
+        let desired = desired_state(&self.gossip, &agent)?;
+
         // A pinned agent can run only in the cluster that has its computer.
-        let desired =
-            desired_state(&self.gossip, &agent).filter(|desired| !desired.spec.is_pinned())?;
+        if desired.spec.is_pinned() {
+            return None;
+        }
+
         if desired.intent.run {
             let text = format!(
                 "{agent} would run in both clusters: stop it first, or retire this computer instead"
@@ -192,23 +258,28 @@ impl Node {
             .is_some_and(|holder| holder.node != self.me && holder.state == HolderState::Open);
         let lacks_head =
             lineage.head().is_some_and(|head| !lineage.sources(&head.version).contains(&self.me));
+        if !is_open_elsewhere && !lacks_head {
+            return None;
+        }
+
         let text = format!(
             "This computer would take {agent} along without its newest data: move {agent} here \
              first, or retire this computer instead"
         );
-        (is_open_elsewhere || lacks_head).then_some(DataAtStake { agent, text, is_lasting: false })
+        Some(DataAtStake { agent, text, is_lasting: false })
     }
 
     /// Returns the data of an agent on this node if a member has refused its newest snapshot, and
     /// none is fetching it. A takeover could use an earlier copy, but a hand-over cannot.
     fn refused_copy(&self, agent: Name, nodes: &[NodeView]) -> Option<DataAtStake> {
         let lineage = Lineage::of(&agent, self.local_view());
-        let mut others = lineage.present().filter(|(node, _)| *node != self.me);
-        let (node, reason) =
-            others.find_map(|(node, record)| Some((node, record.refusal.clone()?)))?;
-        if lineage.sources(&lineage.head()?.version) != [self.me]
-            || self.awaited_copies().contains(&agent)
-        {
+        let (node, reason) = lineage
+            .present()
+            .filter(|(node, _)| *node != self.me)
+            .find_map(|(node, record)| Some((node, record.refusal.clone()?)))?;
+
+        let is_only_here = lineage.sources(&lineage.head()?.version) == [self.me];
+        if !is_only_here || self.awaited_copies().contains(&agent) {
             return None;
         }
 
@@ -218,9 +289,9 @@ impl Node {
 
     /// Returns the data that only `node` has.
     fn data_lost_with(&self, node: NodeId, nodes: &[NodeView]) -> Vec<DataAtStake> {
-        let at_stake =
-            |(agent, status): (Name, DataStatus)| self.stake_on(node, &agent, &status, nodes);
-        self.data_statuses().filter_map(at_stake).collect()
+        self.data_statuses()
+            .filter_map(|(agent, status)| self.stake_on(node, &agent, &status, nodes))
+            .collect()
     }
 
     /// Returns the data of an agent that only `node` has.
@@ -232,39 +303,48 @@ impl Node {
         nodes: &[NodeView],
     ) -> Option<DataAtStake> {
         let computer = name_of(node, nodes);
-        let is_absent = !self.membership.is_present(node);
         let only_copy_text = format!("The newest data of {agent} is only on {computer}");
-        let is_only_side =
-            |conflict_side: &DataConflict| !conflict_side.is_minor && conflict_side.nodes == [node];
-        let (text, is_lasting) = match &status.risk {
-            Some(DataRisk::SnapshotsFail { node: failing_node, reason })
-                if *failing_node == node =>
-            {
-                (format!("{only_copy_text}, where its snapshots fail: {reason}"), true)
+        let lasting = |text| DataAtStake { agent: agent.clone(), text, is_lasting: true };
+        let passing = |text| DataAtStake { agent: agent.clone(), text, is_lasting: false };
+
+        // While snapshots fail, no copy elsewhere has the latest changes.
+        if let Some(DataRisk::SnapshotsFail { node: failing_node, reason }) = &status.risk
+            && *failing_node == node
+        {
+            return Some(lasting(format!("{only_copy_text}, where its snapshots fail: {reason}")));
+        }
+
+        // Even if the newest data is safe, the node may have the only copy of a conflict.
+        if !DataService::is_only_on(agent, node, self.local_view()) {
+            let has_only_copy =
+                status.conflicts.iter().any(|side| !side.is_minor && side.nodes == [node]);
+            if !has_only_copy {
+                return None;
             }
-            _ if !DataService::is_only_on(agent, node, self.local_view()) => {
-                status.conflicts.iter().find(|conflict_side| is_only_side(conflict_side))?;
-                (format!("A conflicting version of {agent} is only on {computer}"), false)
+
+            let text = format!("A conflicting version of {agent} is only on {computer}");
+            return Some(passing(text));
+        }
+
+        if !self.membership.is_present(node) {
+            let text = format!("{computer} is away, and may have the newest data of {agent}");
+            return Some(lasting(text));
+        }
+
+        Some(match &status.risk {
+            Some(DataRisk::NoSecondCopy { refusal: Some((refusing_node, reason)), .. }) => {
+                let refuser = name_of(*refusing_node, nodes);
+                lasting(format!("{only_copy_text}; {refuser} refuses a copy: {reason}"))
             }
-            _ if is_absent => {
-                (format!("{computer} is away, and may have the newest data of {agent}"), true)
-            }
-            Some(DataRisk::NoSecondCopy { refusal: Some((refusing_node, reason)), .. }) => (
-                format!(
-                    "{only_copy_text}; {} refuses a copy: {reason}",
-                    name_of(*refusing_node, nodes)
-                ),
-                true,
-            ),
             Some(DataRisk::Damaged { .. }) => {
-                (format!("{only_copy_text}; a snapshot is damaged"), true)
+                lasting(format!("{only_copy_text}; a snapshot is damaged"))
             }
-            Some(_) | None => (only_copy_text, false),
-        };
-        Some(DataAtStake { agent: agent.clone(), text, is_lasting })
+            _ => passing(only_copy_text),
+        })
     }
 }
 
+/// Words a danger to the data of an agent.
 fn risk_problem(
     name: &Name,
     risk: &DataRisk,
@@ -287,22 +367,21 @@ fn risk_problem(
                 format!("Changes to {name} are saved only on {computer}")
             };
             let problem = agent_problem(ProblemKind::DataUnprotected, name, text);
-            match refusal {
-                _ if nodes.iter().any(|view| view.id == *node && view.os == "windows") => problem
-                    .detail(
-                        "Windows takes a snapshot only when the agent stops, restarts or moves.",
-                    )
-                    .remedy(Remedy::view_snapshots(name)),
-                _ if nodes.len() == 1 => problem
-                    .quiet()
-                    .detail("A second computer would keep a copy.")
-                    .remedy(Remedy::connect_computer()),
-                Some((refusing_node, reason)) => problem
-                    .detail(format!("{} refuses a copy: {reason}", name_of(*refusing_node, nodes)))
-                    .remedy(Remedy::view_snapshots(name)),
-                None => problem
-                    .detail("No other computer has a current snapshot. Start one that may run it.")
-                    .remedy(Remedy::view_placement(name)),
+
+            let is_windows = nodes.iter().any(|view| view.id == *node && view.os == "windows");
+            if is_windows {
+                let detail =
+                    "Windows takes a snapshot only when the agent stops, restarts or moves.";
+                problem.detail(detail).remedy(Remedy::view_snapshots(name))
+            } else if nodes.len() == 1 {
+                let detail = "A second computer would keep a copy.";
+                problem.quiet().detail(detail).remedy(Remedy::connect_computer())
+            } else if let Some((refusing_node, reason)) = refusal {
+                let detail = format!("{} refuses a copy: {reason}", name_of(*refusing_node, nodes));
+                problem.detail(detail).remedy(Remedy::view_snapshots(name))
+            } else {
+                let detail = "No other computer has a current snapshot. Start one that may run it.";
+                problem.detail(detail).remedy(Remedy::view_placement(name))
             }
         }
         DataRisk::Damaged { node } => {
@@ -350,10 +429,12 @@ fn conflict_problem(
     conflicts: &[DataConflict],
     nodes: &[NodeView],
 ) -> Option<ProblemView> {
-    let worst = conflicts
-        .iter()
-        .max_by_key(|side| (!side.is_minor && !side.is_undone, side.snapshot.taken))?;
+    let worst = conflicts.iter().max_by_key(|side| {
+        let is_serious = !side.is_minor && !side.is_undone;
+        (is_serious, side.snapshot.taken)
+    })?;
     let node = name_of(worst.snapshot.node, nodes);
+
     let problem = if worst.is_undone {
         let text = format!("You undid an update of {name}; its newer data is set aside");
         agent_problem(ProblemKind::DataConflict, name, text).quiet()
@@ -367,6 +448,7 @@ fn conflict_problem(
         let text = format!("Conflict: {name} continued without changes made on {node}");
         agent_problem(ProblemKind::DataConflict, name, text)
     };
+
     Some(
         problem
             .detail("That version is kept until you use or discard it.")
@@ -378,6 +460,10 @@ fn agent_problem(kind: ProblemKind, name: &Name, text: String) -> ProblemView {
     ProblemView::new(kind, Subject::Agent(name.clone()), text)
 }
 
+/// Returns the name of a member, or the short id of a node that is not among `nodes`.
 pub(super) fn name_of(node: NodeId, nodes: &[NodeView]) -> String {
-    nodes.iter().find(|view| view.id == node).map_or_else(|| node.short(), |view| view.name.clone())
+    match nodes.iter().find(|view| view.id == node) {
+        Some(view) => view.name.clone(),
+        None => node.short(),
+    }
 }

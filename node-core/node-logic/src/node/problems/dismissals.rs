@@ -1,4 +1,8 @@
 //! Dismissal of problems by users.
+//!
+//! A dismissed problem stays in the list as a notice, and sends no notifications. The dismissal is
+//! a shared value, so it applies on every node. It holds either for always, or only for the present
+//! *episode* of the problem, which ends with its alert.
 
 use std::sync::Arc;
 
@@ -34,10 +38,15 @@ impl Node {
                 only_notices: worst.is_notice(),
             })),
             ProblemCommand::Dismiss => {
-                // The dismissal ends with the alert, so a new problem gets its alert early.
-                let active = key.active_alert(&self.gossip).map(|alert| alert.episode);
-                let episode = (!worst.is_notice())
-                    .then(|| active.unwrap_or_else(|| self.raise_alert(key, worst)));
+                let episode = if worst.is_notice() {
+                    None
+                } else if let Some(alert) = key.active_alert(&self.gossip) {
+                    Some(alert.episode)
+                } else {
+                    // The dismissal ends with the alert, so a new problem gets its alert early.
+                    Some(self.raise_alert(key, worst))
+                };
+
                 let fingerprints = problems.iter().map(ProblemView::fingerprint).collect();
                 SharedValue::Dismissal(Arc::new(Dismissal::Once {
                     by: self.me,
@@ -61,13 +70,14 @@ impl Node {
 
     pub(super) fn is_dismissed(&self, problem: &ProblemView) -> bool {
         let Some(key) = problem.key() else { return false };
+
         match key.dismissal(&self.gossip) {
             None => false,
             Some(Dismissal::Always { only_notices }) => !only_notices || problem.is_notice(),
             Some(Dismissal::Once { episode, fingerprints, .. }) => {
                 let active = key.active_alert(&self.gossip).map(|alert| alert.episode);
-                (episode.is_none() || *episode == active)
-                    && fingerprints.contains(&problem.fingerprint())
+                let is_same_episode = episode.is_none() || *episode == active;
+                is_same_episode && fingerprints.contains(&problem.fingerprint())
             }
         }
     }
@@ -80,9 +90,14 @@ impl Node {
         }
 
         for (key, dismissal) in dismissals(&self.gossip) {
-            let is_spent = matches!(dismissal, Dismissal::Once { by, .. } if *by == self.me)
-                && key.active_alert(&self.gossip).is_none()
-                && problems.iter().all(|problem| problem.key().as_ref() != Some(&key))
+            let is_own = matches!(dismissal, Dismissal::Once { by, .. } if *by == self.me);
+            if !is_own || key.active_alert(&self.gossip).is_some() {
+                continue;
+            }
+
+            // Absence from the list is not enough: this node may just be unable to see the problem.
+            let is_listed = problems.iter().any(|problem| problem.key().as_ref() == Some(&key));
+            let is_spent = !is_listed
                 && self.problem_watch.would_see(&key, DETECTION_TIME, self.now.at)
                 && self.ending(&key, problems).is_some();
             if is_spent {

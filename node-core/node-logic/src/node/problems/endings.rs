@@ -1,5 +1,8 @@
-//! Sentences about the end of a problem. A problem also leaves the list when its computer is lost,
-//! or its agent is stopped, so each sentence needs evidence of its own.
+//! Sentences about the end of a problem, for alerts and notifications.
+//!
+//! A problem that leaves the list is not always solved: it also disappears when its computer is
+//! lost, or its agent is stopped. Each sentence therefore needs evidence of its own. Without that
+//! evidence the functions here return `None`, and the alert stays pending.
 
 use covey_types::{
     alert::{AlertRule, Subject},
@@ -11,7 +14,7 @@ use crate::{
     metrics::AlertThresholds,
     node::{AgentHealth, Node},
     problems::{ProblemKey, ProblemKind, ProblemView, rule_title},
-    records::{Breach, PeerState},
+    records::PeerState,
     supervision::name_of,
 };
 
@@ -21,9 +24,10 @@ impl Node {
     pub fn subject_name(&self, subject: &Subject) -> String {
         match subject {
             Subject::Node(node) if *node == self.me => self.profile.name.clone(),
-            Subject::Node(node) => {
-                name_of(&self.gossip, *node).map_or_else(|| node.short(), str::to_owned)
-            }
+            Subject::Node(node) => match name_of(&self.gossip, *node) {
+                Some(name) => name.to_owned(),
+                None => node.short(),
+            },
             Subject::Agent(name) | Subject::Schedule(name) => name.to_string(),
             Subject::Cluster(_) => self.cluster_name(),
         }
@@ -32,18 +36,28 @@ impl Node {
     /// Words the end of a problem that is not open; `None` while this node cannot tell.
     pub(super) fn ending(&self, key: &ProblemKey, problems: &[ProblemView]) -> Option<String> {
         let name = self.subject_name(&key.subject);
-        let mut related = problems.iter().filter(|problem| problem.subject == key.subject);
         let text = match &key.subject {
             Subject::Node(node) => self.node_ending(key.rule, *node, &name)?,
             Subject::Agent(agent) => self.agent_ending(key, agent)?,
-            Subject::Schedule(_) if related.next().is_some() => return None,
-            // True after a successful run, and after the removal of the schedule.
-            Subject::Schedule(_) => format!("Schedule {name} no longer needs attention"),
+            Subject::Schedule(_) => {
+                if problems.iter().any(|problem| problem.subject == key.subject) {
+                    return None;
+                }
+
+                // This wording fits both a successful run and the removal of the schedule.
+                format!("Schedule {name} no longer needs attention")
+            }
             Subject::Cluster(_) => self.cluster_ending(key.rule)?,
         };
 
-        let notice = related.find(|problem| problem.rule == Some(key.rule));
-        Some(notice.map_or(text, |notice| format!("Now only a notice: {}", notice.text)))
+        // The problem is not open, so anything still listed under its key is a notice.
+        let notice = problems
+            .iter()
+            .find(|problem| problem.subject == key.subject && problem.rule == Some(key.rule));
+        match notice {
+            Some(notice) => Some(format!("Now only a notice: {}", notice.text)),
+            None => Some(text),
+        }
     }
 
     fn node_ending(&self, rule: AlertRule, node: NodeId, name: &str) -> Option<String> {
@@ -53,6 +67,8 @@ impl Node {
         if rule == AlertRule::Problem(ProblemKind::ReservationContested) {
             return Some(format!("No auction waits for a bid of {name} any more"));
         }
+
+        // Nothing is known about the problems of a member that does not answer.
         if node != self.me && self.membership.state(node) != PeerState::Alive {
             return None;
         }
@@ -69,15 +85,15 @@ impl Node {
     fn agent_ending(&self, key: &ProblemKey, name: &Name) -> Option<String> {
         let plain = self.plain_ending(key.rule, name.as_str());
         let Some(agent) = self.agent(name) else {
-            return Some(if self.spec(name).is_some() {
-                plain
-            } else {
-                format!("{name} was removed")
-            });
+            // A specification with replicas has no agent under its own name.
+            let is_removed = self.spec(name).is_none();
+            return Some(if is_removed { format!("{name} was removed") } else { plain });
         };
 
-        let is_breached = |it: &Breach| it.rule == key.rule && it.subject == key.subject;
+        // An outage or a breach also disappears when the agent stops, so its end depends on the
+        // agent's health.
         let needs_health = key.rule.is_agent_outage() || !matches!(key.rule, AlertRule::Problem(_));
+
         match agent.health {
             AgentHealth::Stopped if needs_health && agent.should_run => {
                 Some(format!("{name} has finished"))
@@ -86,28 +102,35 @@ impl Node {
             AgentHealth::Healthy if key.rule.is_agent_outage() => {
                 Some(format!("{name} is healthy again"))
             }
-            AgentHealth::Healthy
-                if is_symptom(key.rule) && self.breaches.iter().any(is_breached) =>
-            {
-                None
-            }
+            AgentHealth::Healthy if is_symptom(key.rule) && self.is_breached(key) => None,
             AgentHealth::Unhealthy if needs_health => None,
             AgentHealth::Waiting | AgentHealth::Starting => None,
             AgentHealth::Stopped | AgentHealth::Healthy | AgentHealth::Unhealthy => Some(plain),
         }
     }
 
+    /// Returns `true` if the measured value behind a problem is still beyond its threshold.
+    fn is_breached(&self, key: &ProblemKey) -> bool {
+        self.breaches.iter().any(|breach| breach.rule == key.rule && breach.subject == key.subject)
+    }
+
     fn cluster_ending(&self, rule: AlertRule) -> Option<String> {
-        if matches!(rule, AlertRule::NoQuorum | AlertRule::Problem(ProblemKind::NoLeader)) {
-            let text = "The cluster accepts changes again";
-            return (!self.supervision.voters().is_lost()).then(|| text.to_owned());
+        match rule {
+            AlertRule::NoQuorum | AlertRule::Problem(ProblemKind::NoLeader) => {
+                if self.supervision.voters().is_lost() {
+                    return None;
+                }
+                Some("The cluster accepts changes again".to_owned())
+            }
+            AlertRule::Problem(ProblemKind::NotificationsFailing) => {
+                let targets = self.settings.alert_targets.as_slice();
+                if targets.iter().any(|target| self.deliveries.failure(target).is_some()) {
+                    return None;
+                }
+                Some("Notifications are no longer held up".to_owned())
+            }
+            _ => Some(self.plain_ending(rule, "the cluster")),
         }
-        if rule == AlertRule::Problem(ProblemKind::NotificationsFailing) {
-            let mut targets = self.settings.alert_targets.as_slice().iter();
-            let is_clear = targets.all(|target| self.deliveries.failure(target).is_none());
-            return is_clear.then(|| "Notifications are no longer held up".to_owned());
-        }
-        Some(self.plain_ending(rule, "the cluster"))
     }
 
     /// Words an end of which nothing more is known.
@@ -127,6 +150,7 @@ impl Node {
             AlertRule::Mailbox => "message queue",
             AlertRule::ClockSkew => "clock difference",
         };
+
         format!("The {measure} of {name} is no longer above the limit")
     }
 }

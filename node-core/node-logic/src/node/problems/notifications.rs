@@ -1,4 +1,9 @@
 //! Notifications as the difference between the present state and the receipts of a receiver.
+//!
+//! There is no queue of messages. A *receipt* is a shared value that records the latest message
+//! about a problem that a receiver has accepted. The shell asks for the messages that are due,
+//! delivers them, and reports the outcome. Only one member, the steward of alerts, sends; if it is
+//! lost, the next steward continues from the receipts.
 
 use std::{cell::LazyCell, sync::Arc};
 
@@ -28,11 +33,14 @@ impl Node {
             return Vec::new();
         }
 
+        // The list of problems is computed only if some alert is unsent.
         let problems = LazyCell::new(|| self.detected_problems(&self.nodes()));
-        let next_for = |target: &AlertTarget| {
+        let mut notifications = Vec::new();
+
+        for target in self.settings.alert_targets.as_slice() {
             let failure = self.deliveries.failure(target);
             if failure.is_some_and(|failure| self.now.at < failure.retry_at) {
-                return None;
+                continue;
             }
 
             let receiver = ReceiverId::from(target);
@@ -43,19 +51,26 @@ impl Node {
                 }
             }
 
-            // Attempts take turns, so that a message that the receiver refuses holds up no other.
-            let attempts = usize::try_from(failure.map_or(0, |failure| failure.attempts)).ok()?;
-            let content = match attempts.checked_rem(due.len()) {
-                Some(turn) => due.swap_remove(turn),
-                None => NotificationContent::Missed { since: failure?.since },
+            let content = if due.is_empty() {
+                // A receiver that was out of reach is at least told that it has missed messages.
+                let Some(failure) = failure else { continue };
+                NotificationContent::Missed { since: failure.since }
+            } else {
+                // Messages take turns, so that one that the receiver refuses holds up no other.
+                let attempts = failure.map_or(0, |failure| failure.attempts);
+                let Ok(turn) = usize::try_from(attempts) else { continue };
+                due.swap_remove(turn % due.len())
             };
+
             let sequence = self.deliveries.sequence(target);
-            Some(Notification { target: target.clone(), sequence, content })
-        };
-        self.settings.alert_targets.as_slice().iter().filter_map(next_for).collect()
+            notifications.push(Notification { target: target.clone(), sequence, content });
+        }
+
+        notifications
     }
 
-    /// Records the outcome of an attempt; a success as a shared value, for later senders.
+    /// Records the outcome of an attempt. A success becomes a receipt, so that no later sender
+    /// repeats the message.
     pub(in crate::node) fn on_notified(&mut self, outcome: DeliveryOutcome) {
         let receiver = ReceiverId::from(&outcome.notification.target);
         let has_failed = outcome.error.is_some();
@@ -81,11 +96,14 @@ impl Node {
 
     /// Returns one problem for all receivers to which this node cannot deliver.
     pub(super) fn delivery_problem(&self) -> Option<ProblemView> {
-        let targets = self.settings.alert_targets.as_slice().iter();
-        let failures: Vec<_> = targets
-            .filter_map(|target| Some((target.label(), self.deliveries.failure(target)?)))
-            .filter(|(_, failure)| failure.attempts >= FAILURES_FOR_PROBLEM)
-            .collect();
+        let mut failures = Vec::new();
+        for target in self.settings.alert_targets.as_slice() {
+            if let Some(failure) = self.deliveries.failure(target)
+                && failure.attempts >= FAILURES_FOR_PROBLEM
+            {
+                failures.push((target.label(), failure));
+            }
+        }
         let (first_label, first) = failures.first()?;
 
         let labels: Vec<&str> = failures.iter().map(|(label, _)| label.as_str()).collect();
@@ -105,12 +123,18 @@ impl Node {
         problems: &[ProblemView],
     ) -> Option<NotificationContent> {
         let episode = alert.episode;
-        let mut open =
-            problems.iter().filter(|it| !it.is_notice() && it.key().as_ref() == Some(&key));
+        let open: Vec<&ProblemView> = problems
+            .iter()
+            .filter(|problem| !problem.is_notice() && problem.key().as_ref() == Some(&key))
+            .collect();
 
         if let AlertState::Ended { text, .. } = &alert.state {
-            let current = self.ending(&key, problems).filter(|_| open.next().is_none())?;
-            // The thresholds of a computer are its own settings.
+            if !open.is_empty() {
+                return None;
+            }
+            let current = self.ending(&key, problems)?;
+
+            // The thresholds of a computer are its own settings, so its own wording is kept.
             let is_of_reporter = alert.reporter.is_some() && key.subject.node().is_some();
             let text = if is_of_reporter { text.clone() } else { current };
             return Some(NotificationContent::Ending {
@@ -121,32 +145,42 @@ impl Node {
             });
         }
 
-        // The arrival of this message must not disprove it.
+        // The message that notifications fail goes only to working receivers, and only while others
+        // still fail. Otherwise its arrival would disprove it.
         if alert.kind == ProblemKind::NotificationsFailing
             && (self.deliveries.failure(target).is_some() || self.delivery_problem().is_none())
         {
             return None;
         }
 
-        let problem = open.find(|it| !self.is_dismissed(it) && !self.is_consequence(it))?;
+        let problem = open
+            .into_iter()
+            .find(|problem| !self.is_dismissed(problem) && !self.is_consequence(problem))?;
         let problem = Box::new(self.for_other_screens(problem));
         Some(NotificationContent::Problem { key, episode, problem })
     }
 
+    /// Returns a message for each open question that a receiver has not been told about.
     fn unsent_questions(
         &self,
         receiver: ReceiverId,
         open: &[QuestionReceipt],
     ) -> Vec<NotificationContent> {
         let stored = self.gossip.shared().get(&SharedKey::QuestionReceipts(receiver));
-        let is_sent = |question: &QuestionReceipt| matches!(stored, Some(SharedValue::QuestionReceipts(sent)) if sent.contains(question));
-        let (sent, unsent): (Vec<_>, Vec<_>) = open.iter().copied().partition(is_sent);
+        let (sent, unsent): (Vec<_>, Vec<_>) =
+            open.iter().copied().partition(|question| match stored {
+                Some(SharedValue::QuestionReceipts(receipts)) => receipts.contains(question),
+                _ => false,
+            });
 
-        let content = |question: QuestionReceipt| NotificationContent::Question {
-            id: question.id,
-            receipts: sent.iter().copied().chain([question]).collect(),
-        };
-        unsent.into_iter().map(content).collect()
+        // Each message carries the receipts to store after its delivery. The receipts of closed
+        // questions drop out this way.
+        let mut messages = Vec::new();
+        for question in unsent {
+            let receipts = sent.iter().copied().chain([question]).collect();
+            messages.push(NotificationContent::Question { id: question.id, receipts });
+        }
+        messages
     }
 }
 

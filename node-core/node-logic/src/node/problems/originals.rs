@@ -1,4 +1,8 @@
 //! Problems of the original folders of a stack that has continued without them.
+//!
+//! A stack starts with folders on its *home* computer, the *originals*. When it runs elsewhere, it
+//! works on a copy, so the originals fall behind. If a person edits them meanwhile, the edits are
+//! saved as a conflict.
 
 use covey_types::{agent::DataSnapshot, alert::Subject, ids::Name};
 
@@ -16,6 +20,7 @@ impl Node {
         let home = desired.spec.home_of_data()?;
         let lineage = Lineage::of(name, self.local_view());
         let computer = supervision::name_of(&self.gossip, home).unwrap_or("its first computer");
+
         if let Some(side) = lineage.undecided_originals() {
             return Some(edited_problem(name, side, computer));
         }
@@ -28,38 +33,45 @@ impl Node {
             ProblemView::new(ProblemKind::OriginalsOutdated, Subject::Agent(name.clone()), text);
         let holder = lineage.holder()?.node;
         let place = format!("The current data is on {}.", name_of(holder, nodes));
-        Some(if nodes.iter().all(|member| member.id != home) {
+
+        let is_home_gone = nodes.iter().all(|member| member.id != home);
+        if is_home_gone {
             let detail = format!(
                 "{place} The computer with the folders is not in this cluster. On the computer \
                  that replaces it, open the stack's Compose tab, or run `covey stack home {name}`."
             );
-            notice.detail(detail).remedy(Remedy::view_snapshots(name))
-        } else if holder == home {
+            return Some(notice.detail(detail).remedy(Remedy::view_snapshots(name)));
+        }
+
+        if holder == home {
             let detail = format!("Covey updates them when {name} starts.");
-            notice.detail(detail).remedy(Remedy::resume_agent(name))
+            return Some(notice.detail(detail).remedy(Remedy::resume_agent(name)));
+        }
+
+        let detail = format!(
+            "{place} Covey updates the folders when {name} runs on {computer} again. Until \
+             then, don't run `docker compose up` there."
+        );
+        let remedy = if self.membership.is_present(home) {
+            let label = format!("Move back to {computer}");
+            Remedy { label, ..Remedy::move_agent(name, home, computer) }
         } else {
-            let detail = format!(
-                "{place} Covey updates the folders when {name} runs on {computer} again. Until \
-                 then, don't run `docker compose up` there."
-            );
-            let remedy = if self.membership.is_present(home) {
-                let label = format!("Move back to {computer}");
-                Remedy { label, ..Remedy::move_agent(name, home, computer) }
-            } else {
-                Remedy::view_node(home, computer)
-            };
-            notice.detail(detail).remedy(remedy)
-        })
+            Remedy::view_node(home, computer)
+        };
+        Some(notice.detail(detail).remedy(remedy))
     }
 
-    /// Returns the harm of removing a stack whose original folders could still be brought up to date.
+    /// Returns the harm of removing a stack whose original folders could still be updated.
     pub(super) fn outdated_originals(
         &self,
         name: &Name,
         nodes: &[NodeView],
     ) -> Option<DataAtStake> {
         let lineage = Lineage::of(name, self.local_view());
-        let home = lineage.original_node().filter(|_| lineage.are_originals_outdated())?;
+        let home = lineage.original_node()?;
+        if !lineage.are_originals_outdated() {
+            return None;
+        }
         let computer = &nodes.iter().find(|member| member.id == home)?.name;
 
         let text = format!(
@@ -70,6 +82,7 @@ impl Node {
     }
 }
 
+/// Returns the problem of edited original folders; `side` is the snapshot that holds the edits.
 fn edited_problem(name: &Name, side: &DataSnapshot, computer: &str) -> ProblemView {
     let text = format!("The original folders of {name} on {computer} have changes that it lacks");
     let mut problem =
@@ -82,9 +95,6 @@ fn edited_problem(name: &Name, side: &DataSnapshot, computer: &str) -> ProblemVi
         "Covey has saved them as a conflict. {name} won't return to {computer} until you use or \
          discard them."
     );
-    problem.detail(detail).remedy(Remedy::view_conflicts(name)).remedy(Remedy::discard_edits(
-        name,
-        side.id(),
-        computer,
-    ))
+    let discard = Remedy::discard_edits(name, side.id(), computer);
+    problem.detail(detail).remedy(Remedy::view_conflicts(name)).remedy(discard)
 }

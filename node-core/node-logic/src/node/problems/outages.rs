@@ -1,4 +1,8 @@
 //! Consequences of the loss of a member, which its problem states in one message.
+//!
+//! One lost computer can cause many problems: agents without a node, data without a second copy, a
+//! lost majority. People should get a single notification. The problem of the lost member therefore
+//! tells what became of its agents, and the problems that merely follow from it raise no alert.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -21,9 +25,11 @@ use crate::{
 #[derive(Debug, Default)]
 struct Fates<'a> {
     all: Vec<Name>,
+    /// Agents that run on another node already.
     moved: Vec<&'a str>,
     /// Moved agents with a data folder.
     restored: Vec<&'a str>,
+    /// Nodes to which the agents have moved.
     targets: BTreeSet<NodeId>,
     /// Agents that wait for a timer, the longest of which is `countdown`.
     delayed: Vec<&'a str>,
@@ -37,24 +43,39 @@ struct Fates<'a> {
 impl Node {
     /// Puts the consequences before the advice of each problem of a lost member.
     pub(super) fn add_consequences(&self, problems: &mut [ProblemView], nodes: &[NodeView]) {
-        let consequences = |problem: &ProblemView| {
-            let lost = problem.subject.node().filter(|_| problem.kind == ProblemKind::NodeDown)?;
-            let fates = self.fates(lost, problems);
-            let mut sentences = fates.sentences(&name_of(lost, nodes), nodes);
-            if problems.iter().any(|other| self.lacks_second_computer(other)) {
-                sentences.push("New data has no second copy.".to_owned());
-            }
+        // Each problem is completed from the whole list, which can only be changed afterwards.
+        let completed: Vec<Option<ProblemView>> = problems
+            .iter()
+            .map(|problem| self.with_consequences(problem, problems, nodes))
+            .collect();
 
-            sentences.push(problem.detail.clone());
-            Some(ProblemView { detail: sentences.join(" "), affects: fates.all, ..problem.clone() })
-        };
-
-        let completed: Vec<Option<ProblemView>> = problems.iter().map(consequences).collect();
         for (problem, completed) in problems.iter_mut().zip(completed) {
             if let Some(completed) = completed {
                 *problem = completed;
             }
         }
+    }
+
+    /// Returns the problem of a lost member with its consequences; `None` for any other problem.
+    fn with_consequences(
+        &self,
+        problem: &ProblemView,
+        all: &[ProblemView],
+        nodes: &[NodeView],
+    ) -> Option<ProblemView> {
+        if problem.kind != ProblemKind::NodeDown {
+            return None;
+        }
+        let lost = problem.subject.node()?;
+
+        let fates = self.fates(lost, all);
+        let mut sentences = fates.sentences(&name_of(lost, nodes), nodes);
+        if all.iter().any(|other| self.lacks_second_computer(other)) {
+            sentences.push("New data has no second copy.".to_owned());
+        }
+        sentences.push(problem.detail.clone());
+
+        Some(ProblemView { detail: sentences.join(" "), affects: fates.all, ..problem.clone() })
     }
 
     /// Returns `true` if the message about a lost connection covers `problem`.
@@ -65,15 +86,22 @@ impl Node {
             return false;
         }
 
-        let is_caused_by = |lost: NodeId| {
-            let mut agents = self.gossip.agents_of(lost);
-            problem.waits_for == Some(lost)
-                || self.lacks_second_computer(problem)
-                || problem.kind == AgentUnplaced
-                    && agents.any(|(name, _)| problem.subject.agent() == Some(name))
-        };
-        self.local_view().is_isolated()
-            || self.members().any(|(node, _, state)| state == PeerState::Down && is_caused_by(node))
+        if self.local_view().is_isolated() {
+            return true;
+        }
+
+        self.members()
+            .any(|(node, _, state)| state == PeerState::Down && self.is_caused_by(problem, node))
+    }
+
+    /// Returns `true` if the loss of the member `lost` explains a problem.
+    fn is_caused_by(&self, problem: &ProblemView, lost: NodeId) -> bool {
+        if problem.waits_for == Some(lost) || self.lacks_second_computer(problem) {
+            return true;
+        }
+
+        problem.kind == ProblemKind::AgentUnplaced
+            && self.gossip.agents_of(lost).any(|(name, _)| problem.subject.agent() == Some(name))
     }
 
     /// Returns `true` while agents of a lost member are on their way to other nodes.
@@ -86,25 +114,48 @@ impl Node {
         problem.kind == ProblemKind::DataUnprotected && self.present() == 1
     }
 
+    /// Returns the agents that a lost member hosted, or that wait for it.
+    fn agents_affected_by<'a>(
+        &'a self,
+        lost: NodeId,
+        problems: &'a [ProblemView],
+    ) -> BTreeSet<&'a Name> {
+        let mut names = BTreeSet::new();
+        for (name, status) in self.gossip.agents_of(lost) {
+            if status.phase != AgentPhase::Finished {
+                names.insert(name);
+            }
+        }
+
+        // A node that started after the loss has no record of the member's agents.
+        for problem in problems {
+            if problem.waits_for == Some(lost)
+                && let Some(name) = problem.subject.agent()
+            {
+                names.insert(name);
+            }
+        }
+
+        names
+    }
+
+    /// Sorts the agents of a lost member that should run by what has become of them.
     fn fates<'a>(&'a self, lost: NodeId, problems: &'a [ProblemView]) -> Fates<'a> {
         let candidates = self.supervision.candidates(self.local_view());
         let inputs = self.supervision.decision_inputs(self.local_view(), &candidates);
-        let agents_with = |wanted: &dyn Fn(&ProblemView) -> bool| -> BTreeSet<&'a Name> {
-            problems.iter().filter(|it| wanted(it)).filter_map(|it| it.subject.agent()).collect()
-        };
-        let stranded = agents_with(&|problem| problem.rule.is_some_and(AlertRule::is_agent_outage));
-
-        // A node that started after the loss has no record of the member's agents.
-        let mut names = agents_with(&|problem| problem.waits_for == Some(lost));
-        let hosted = self.gossip.agents_of(lost);
-        names.extend(
-            hosted.filter(|(_, it)| it.phase != AgentPhase::Finished).map(|(name, _)| name),
-        );
+        let stranded: BTreeSet<&Name> = problems
+            .iter()
+            .filter(|problem| problem.rule.is_some_and(AlertRule::is_agent_outage))
+            .filter_map(|problem| problem.subject.agent())
+            .collect();
 
         let mut fates = Fates::default();
-        for name in names {
-            let desired = desired_state(&self.gossip, name).filter(|desired| desired.intent.run);
-            let Some(desired) = desired else { continue };
+        for name in self.agents_affected_by(lost, problems) {
+            let Some(desired) = desired_state(&self.gossip, name) else { continue };
+            if !desired.intent.run {
+                continue;
+            }
+
             let host = inputs.holder(name).filter(|(_, status)| {
                 matches!(
                     status.phase,
@@ -115,7 +166,9 @@ impl Node {
             fates.all.push(name.clone());
             if let Some((node, _)) = host {
                 fates.moved.push(name.as_str());
-                fates.restored.extend(desired.spec.data.as_ref().map(|_| name.as_str()));
+                if desired.spec.data.is_some() {
+                    fates.restored.push(name.as_str());
+                }
                 fates.targets.insert(node);
             } else if stranded.contains(name) {
                 fates.stranded.push(name.as_str());
@@ -126,6 +179,7 @@ impl Node {
                 fates.starting.push(name.as_str());
             }
         }
+
         fates
     }
 
@@ -136,45 +190,65 @@ impl Node {
         lost: NodeId,
         inputs: DecisionInputs<'_>,
     ) -> Option<Duration> {
-        let for_data = desired.spec.data.as_ref().and_then(|folder| {
-            let Loss::Seen { silent_for } = holder_loss(self.local_view(), desired, lost)? else {
-                return None;
-            };
-            Duration::from_secs(folder.takeover_after_s).checked_sub(silent_for)
-        });
+        let mut timers = Vec::new();
 
-        let timers = inputs.waiting_reasons(desired, true).into_iter().filter_map(|reason| {
-            let (HoldReason::Margin(left)
-            | HoldReason::MayReturn { left, .. }
-            | HoldReason::StackLease { left, .. }) = reason
-            else {
-                return None;
-            };
-            Some(left)
-        });
-        timers.chain(for_data).max()
+        // An agent with data waits until the holder of its folder has been silent for long enough.
+        if let Some(folder) = &desired.spec.data
+            && let Some(Loss::Seen { silent_for }) = holder_loss(self.local_view(), desired, lost)
+            && let Some(left) = Duration::from_secs(folder.takeover_after_s).checked_sub(silent_for)
+        {
+            timers.push(left);
+        }
+
+        for reason in inputs.waiting_reasons(desired, true) {
+            match reason {
+                HoldReason::Margin(left)
+                | HoldReason::MayReturn { left, .. }
+                | HoldReason::StackLease { left, .. } => timers.push(left),
+                _ => {}
+            }
+        }
+
+        timers.into_iter().max()
     }
 }
 
 impl Fates<'_> {
     /// Words the fates; `lost` is the name of the member.
     fn sentences(&self, lost: &str, nodes: &[NodeView]) -> Vec<String> {
-        let list = |names: &[&str]| (!names.is_empty()).then(|| list_or_count(names, "agents"));
-        let targets = nodes.iter().filter(|node| self.targets.contains(&node.id));
-        let targets: Vec<&str> = targets.map(|node| node.name.as_str()).collect();
-        let targets = list_or_count(&targets, "computers");
-        let seconds = self.countdown.as_secs() + 1;
-        let down = [self.stranded.as_slice(), self.starting.as_slice()].concat();
-        let verb = if down.len() == 1 { "does" } else { "do" };
+        let mut sentences = Vec::new();
 
-        let sentences = [
-            list(&self.moved).map(|names| format!("{names} moved to {targets}.")),
-            list(&self.restored).map(|names| {
-                format!("{names} continued from the last snapshot; any later changes are only on {lost}.")
-            }),
-            list(&self.delayed).map(|names| format!("Covey tries to move {names} in {seconds} s.")),
-            list(&down).map(|names| format!("{names} {verb} not run.")),
-        ];
-        sentences.into_iter().flatten().collect()
+        if !self.moved.is_empty() {
+            let names = list_or_count(&self.moved, "agents");
+            let target_names: Vec<&str> = nodes
+                .iter()
+                .filter(|node| self.targets.contains(&node.id))
+                .map(|node| node.name.as_str())
+                .collect();
+            let targets = list_or_count(&target_names, "computers");
+            sentences.push(format!("{names} moved to {targets}."));
+        }
+
+        if !self.restored.is_empty() {
+            let names = list_or_count(&self.restored, "agents");
+            sentences.push(format!(
+                "{names} continued from the last snapshot; any later changes are only on {lost}."
+            ));
+        }
+
+        if !self.delayed.is_empty() {
+            let names = list_or_count(&self.delayed, "agents");
+            let seconds = self.countdown.as_secs() + 1;
+            sentences.push(format!("Covey tries to move {names} in {seconds} s."));
+        }
+
+        let down = [self.stranded.as_slice(), self.starting.as_slice()].concat();
+        if !down.is_empty() {
+            let names = list_or_count(&down, "agents");
+            let verb = if down.len() == 1 { "does" } else { "do" };
+            sentences.push(format!("{names} {verb} not run."));
+        }
+
+        sentences
     }
 }

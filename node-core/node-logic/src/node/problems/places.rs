@@ -1,4 +1,8 @@
 //! Problems of the folders and engines that agents use on their computers.
+//!
+//! A *place* is somewhere an agent writes files; it is *unprotected* if no snapshot includes it. An
+//! *engine* is Docker or Podman. Each node checks its own engine and free space, and publishes what
+//! is lacking as *unmet* requirements, from which every member derives the same problems.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +20,7 @@ use crate::{
 };
 
 impl Node {
-    /// Returns a notice for each agent, also a stopped one, with places that have no snapshots.
+    /// Returns a notice for each agent, even a stopped one, with places that have no snapshots.
     pub(super) fn unprotected_notices(&self) -> impl Iterator<Item = ProblemView> {
         self.specs().filter_map(|spec| {
             spec.instances().find_map(|instance| self.unprotected_notice(spec, &instance))
@@ -49,26 +53,24 @@ impl Node {
         Some(notice.remedy(Remedy::view_agent(instance)))
     }
 
-    /// Adds one problem for each silent engine with projects, in place of those that it causes.
+    /// Adds one problem for each silent engine with projects, and removes the problems of agents
+    /// that the engine causes.
     pub(super) fn add_engine_problems(&self, problems: &mut Vec<ProblemView>, nodes: &[NodeView]) {
         const EFFECTS: [ProblemKind; 2] =
             [ProblemKind::AgentUnhealthy, ProblemKind::SnapshotFailing];
 
         for node in nodes.iter().filter(|node| self.reports_unmet(node.id)) {
-            // A start finds out by itself, and the check may be some seconds old.
-            let agents = self.gossip.agents_of(node.id).filter(|(name, status)| {
-                !matches!(status.phase, AgentPhase::Starting | AgentPhase::Finished)
-                    && self.spec(name).is_some_and(|spec| self.lacks_engine(spec, node.id))
-            });
-            let names: Vec<&str> = agents.map(|(name, _)| name.as_str()).collect();
+            let names = self.agents_without_engine(node.id);
             if names.is_empty() {
                 continue;
             }
 
             problems.retain(|problem| {
-                let agent = problem.subject.agent().filter(|_| EFFECTS.contains(&problem.kind));
-                agent.is_none_or(|agent| !names.contains(&agent.as_str()))
+                let Some(agent) = problem.subject.agent() else { return true };
+                let is_effect = EFFECTS.contains(&problem.kind) && names.contains(&agent.as_str());
+                !is_effect
             });
+
             let text = format!("Docker or Podman on {} does not answer", node.name);
             let detail = format!(
                 "Restart it there, as with `sudo systemctl restart docker`. Until then Covey can't \
@@ -81,11 +83,31 @@ impl Node {
         }
     }
 
+    /// Returns the projects on `host` whose container engine does not answer.
+    fn agents_without_engine(&self, host: NodeId) -> Vec<&str> {
+        let mut names = Vec::new();
+        for (name, status) in self.gossip.agents_of(host) {
+            // A start finds out by itself, and the check may be some seconds old.
+            if matches!(status.phase, AgentPhase::Starting | AgentPhase::Finished) {
+                continue;
+            }
+
+            if self.spec(name).is_some_and(|spec| self.lacks_engine(spec, host)) {
+                names.push(name.as_str());
+            }
+        }
+        names
+    }
+
     /// Returns the problem of a node on which agents write to disks that are almost full.
     pub(super) fn space_problem(&self, node: &NodeView) -> Option<ProblemView> {
-        let unmet =
-            unmet_of(&self.gossip, node.id).filter(|_| self.membership.is_present(node.id))?;
-        let (mut names, mut paths) = (BTreeSet::new(), BTreeSet::new());
+        if !self.membership.is_present(node.id) {
+            return None;
+        }
+        let unmet = unmet_of(&self.gossip, node.id)?;
+
+        let mut names = BTreeSet::new();
+        let mut paths = BTreeSet::new();
         for spec in self.gossip.agents_of(node.id).filter_map(|(name, _)| self.spec(name)) {
             for path in spec.space_requirements().iter().filter_map(|space| unmet.get(space)) {
                 names.insert(spec.name.as_str());
@@ -93,7 +115,8 @@ impl Node {
             }
         }
 
-        let text = format!("Disk almost full on {}: {}", node.name, paths.first()?);
+        let first_path = paths.first()?;
+        let text = format!("Disk almost full on {}: {first_path}", node.name);
         let detail = format!(
             "Free some space for {}, or {} will fail to write there.",
             Vec::from_iter(paths).join(", "),
@@ -113,16 +136,24 @@ impl Node {
         nodes: &[NodeView],
         is_affected: impl Fn(&Name, NodeId) -> bool,
     ) -> Vec<DataAtStake> {
-        let at_stake = |agent: Name| {
-            let desired = desired_state(&self.gossip, &agent)?;
-            let home = desired.intent.pin.filter(|home| is_affected(&agent, *home))?;
-            let places = UnprotectedPlace::list(&desired.spec.pinning_places())?;
+        let mut stakes = Vec::new();
+        for agent in self.specs().flat_map(|spec| spec.instances()) {
+            let Some(desired) = desired_state(&self.gossip, &agent) else { continue };
+            let Some(home) = desired.intent.pin else { continue };
+            if !is_affected(&agent, home) {
+                continue;
+            }
+            let Some(places) = UnprotectedPlace::list(&desired.spec.pinning_places()) else {
+                continue;
+            };
+
             let text = format!(
                 "The files of {agent} in {places} are only on {}, and Covey doesn't copy them",
                 name_of(home, nodes)
             );
-            Some(DataAtStake { agent, text, is_lasting: true })
-        };
-        self.specs().flat_map(|spec| spec.instances()).filter_map(at_stake).collect()
+            stakes.push(DataAtStake { agent, text, is_lasting: true });
+        }
+
+        stakes
     }
 }

@@ -1,4 +1,8 @@
 //! Problems of values that this node has measured beyond their thresholds.
+//!
+//! The shell reports a *breach* for each value, such as the CPU load or an error rate, that has
+//! stayed beyond its limit. A breach becomes a problem unless it is only the symptom of an outage,
+//! which has a problem of its own.
 
 use std::time::Duration;
 
@@ -22,16 +26,13 @@ impl Node {
     /// Adds a problem for each breach that no other problem explains.
     pub(super) fn add_threshold_problems(&self, problems: &mut Vec<ProblemView>) {
         for breach in &self.breaches {
-            let explains = |rule: AlertRule| {
-                rule == breach.rule || rule.is_agent_outage() && is_symptom(breach.rule)
-            };
-            let mut related = problems.iter().filter(|problem| problem.subject == breach.subject);
-            if !related.any(|problem| problem.rule.is_some_and(explains)) {
+            if !problems.iter().any(|problem| explains(problem, breach)) {
                 problems.extend(self.threshold_problem(breach));
             }
         }
     }
 
+    /// Words a breach; `None` if it does not apply any more, or follows from an outage.
     fn threshold_problem(&self, breach: &Breach) -> Option<ProblemView> {
         let Breach { rule, subject, since, value } = breach;
         let name = self.subject_name(subject);
@@ -43,16 +44,20 @@ impl Node {
             problem.severity = ProblemSeverity::Critical;
         }
 
-        if let AlertRule::Own(rule) = rule {
-            let rule = self.settings.alert_rules.get(*rule)?;
-            if subject.node().is_some_and(|node| !rule.covers_node(node, &name)) {
+        if let AlertRule::Own(rule_name) = rule {
+            let own_rule = self.settings.alert_rules.get(*rule_name)?;
+            if subject.node().is_some_and(|node| !own_rule.covers_node(node, &name)) {
                 return None;
             }
-            problem.detail = format!("Your rule is “{rule}”.");
+            problem.detail = format!("Your rule is “{own_rule}”.");
         }
 
         let Some(agent) = subject.agent() else { return Some(problem.remedy(Remedy::view_load())) };
-        desired_state(&self.gossip, agent).filter(|desired| desired.intent.run)?;
+
+        // The breach of an agent counts only while the agent should run and has a host.
+        if !desired_state(&self.gossip, agent)?.intent.run {
+            return None;
+        }
         let (host, status) = self.supervision.holder(agent, self.local_view())?;
         if is_symptom(*rule) && self.follows_outage(breach, status) {
             return None;
@@ -66,25 +71,45 @@ impl Node {
             problem.text = format!("{name} crashed repeatedly");
             problem.detail = status.last_exit.as_ref().map(AgentExit::cause).unwrap_or_default();
         }
+
         Some(problem.remedy(Remedy::view_logs(agent)))
     }
 
     /// Returns `true` if a breach may stem from calls that failed while its agent was down.
     fn follows_outage(&self, breach: &Breach, status: &AgentStatus) -> bool {
+        if status.phase != AgentPhase::Running {
+            return true;
+        }
+
+        // Failed calls show in the measurements for this long after the agent is back.
         let aftermath = AlertRule::ERROR_WINDOW + self.settings.alert_clear_after + REPORT_DELAY;
         let is_recent = |time: Wall| self.now.wall.since(time) < aftermath;
-        let had_outage = || {
-            alerts(&self.gossip).any(|(key, alert)| {
-                let is_related = key.rule == AlertRule::NodeLost
-                    || key.rule.is_agent_outage() && key.subject == breach.subject;
-                is_related && !matches!(alert.state, AlertState::Ended { at, .. } if !is_recent(at))
-            })
-        };
-        let has_lost_member = || self.members().any(|(_, _, state)| state == PeerState::Down);
+        if !is_recent(status.since) {
+            return false;
+        }
 
-        status.phase != AgentPhase::Running
-            || is_recent(status.since) && (status.restarts > 0 || has_lost_member() || had_outage())
+        // The agent started recently, so look for a sign that an outage came before.
+        let has_lost_member = self.members().any(|(_, _, state)| state == PeerState::Down);
+        if status.restarts > 0 || has_lost_member {
+            return true;
+        }
+
+        alerts(&self.gossip).any(|(key, alert)| {
+            let is_own_outage = key.rule.is_agent_outage() && key.subject == breach.subject;
+            let is_related = is_own_outage || key.rule == AlertRule::NodeLost;
+            let is_long_over =
+                matches!(alert.state, AlertState::Ended { at, .. } if !is_recent(at));
+            is_related && !is_long_over
+        })
     }
+}
+
+/// Returns `true` if a problem reports the breach itself, or an outage that causes it.
+fn explains(problem: &ProblemView, breach: &Breach) -> bool {
+    let Some(rule) = problem.rule else { return false };
+
+    let is_cause = rule.is_agent_outage() && is_symptom(breach.rule);
+    problem.subject == breach.subject && (rule == breach.rule || is_cause)
 }
 
 /// Returns `true` for a rule that every outage of an agent breaches.

@@ -16,7 +16,8 @@ use crate::{
 };
 
 impl Supervision {
-    /// Restarts a project of `me` with a data folder, if its instance `name` on `host` waits for one.
+    /// Restarts a project that `me` owns with a data folder, if its instance `name` on `host` waits
+    /// for such a folder.
     pub(crate) fn provide_data_folder(
         &self,
         me: NodeId,
@@ -28,26 +29,31 @@ impl Supervision {
         let gossip = view.gossip;
         let is_waiting = status_of(gossip, host, name)
             .is_some_and(|status| status.needs_data_folder && status.phase == AgentPhase::Starting);
-        if !is_waiting || !self.is_settled() || view.roster.role(me) < Some(Role::Operator) {
-            return;
-        }
-        let Some(desired) = desired_state(gossip, name) else { return };
-        let Ok(target) = resolve_target(&desired.spec.name, gossip) else { return };
-        if desired.intent.owner != me
-            || target.spec.data.is_some()
-            || target.spec.runtime.kind() != RuntimeKind::Project
-        {
+        let may_write = self.is_settled() && view.roster.role(me) >= Some(Role::Operator);
+        if !is_waiting || !may_write {
             return;
         }
 
-        // An update that has not passed keeps its fallback. Otherwise there is no new version,
-        // because the one without a folder could never run.
+        let Some(desired) = desired_state(gossip, name) else { return };
+        let Ok(target) = resolve_target(&desired.spec.name, gossip) else { return };
+        let is_own_project =
+            desired.intent.owner == me && target.spec.runtime.kind() == RuntimeKind::Project;
+        if !is_own_project || target.spec.data.is_some() {
+            return;
+        }
+
         let agent = target.spec.name.clone();
         let spec =
             AgentSpec { data: Some(DataFolder::default()), ..AgentSpec::clone(&target.spec) };
-        match Update::of(gossip, &agent).filter(|update| !update.is_complete()) {
-            Some(update) => versions::write_next(spec, me, update.failure().is_none(), gossip, out),
-            None => versions::rewrite_latest(spec, gossip, out),
+        if let Some(update) = Update::of(gossip, &agent)
+            && !update.is_complete()
+        {
+            // An update that has not passed keeps its fallback.
+            let is_guarded = update.failure().is_none();
+            versions::write_next(spec, me, is_guarded, gossip, out);
+        } else {
+            // No new version is created, because the version without a folder could never run.
+            versions::rewrite_latest(spec, gossip, out);
         }
 
         let intent = Intent { generation: target.intent.generation + 1, ..target.intent };

@@ -1,4 +1,9 @@
 //! Choice of the computer for an agent that writes to files of that computer.
+//!
+//! Files outside an agent's data folder do not follow it to another computer. An agent that writes
+//! to such places, folders or volumes, is therefore pinned to one node. A stack may also have a
+//! home: the computer whose folders it mounts. The commands that start and edit agents call these
+//! functions, so that an edit does not separate an agent from its files.
 
 use covey_types::{
     agent::{AgentSpec, ContinuityError, SpecError, UnprotectedPlace},
@@ -12,9 +17,9 @@ use crate::{
 };
 
 impl Supervision {
-    /// Returns the pin for a submitted specification. Without a `requested` one, an agent with
-    /// [pinning places](AgentSpec::pinning_places) stays where it is, or starts on the node of `actor`.
-    /// A stack that takes files from its home computer starts there.
+    /// Returns the pin for a submitted specification. If no pin is `requested`, an agent with
+    /// [pinning places](AgentSpec::pinning_places) stays where it is, or starts on the node of
+    /// `actor`. A stack that takes files from its home computer starts there.
     ///
     /// # Errors
     ///
@@ -28,18 +33,29 @@ impl Supervision {
         previous: Option<&NamedTarget>,
         view: LocalView<'_>,
     ) -> Result<Option<NodeId>, CommandError> {
-        let home = spec.needed_home(previous.map(|previous| &*previous.spec));
-        let home = home.map(|(node, _)| node).filter(|node| view.roster.role(*node).is_some());
-        let requested = if previous.is_some() { home.or(requested) } else { requested.or(home) };
-
+        let home = spec
+            .needed_home(previous.map(|previous| &*previous.spec))
+            .map(|(node, _)| node)
+            .filter(|node| view.roster.role(*node).is_some());
         let is_bound = !spec.pinning_places().is_empty();
-        let Some(previous) = previous else { return Ok(requested.or(is_bound.then_some(actor))) };
 
-        // The former places count also if the new version has none, because its update may fail.
-        let former_places = UnprotectedPlace::list(&previous.spec.pinning_places());
-        if let Some((places, home)) = former_places.zip(previous.intent.pin) {
-            let other_node = requested.filter(|node| *node != home);
-            let Some(node) = other_node else { return Ok(Some(home)) };
+        let Some(previous) = previous else {
+            let default_pin = if is_bound { Some(actor) } else { None };
+            return Ok(requested.or(home).or(default_pin));
+        };
+
+        // For an existing agent, the home takes precedence over the request.
+        let requested = home.or(requested);
+
+        // The former places count even if the new version has none, because its update may fail.
+        if let Some(places) = UnprotectedPlace::list(&previous.spec.pinning_places())
+            && let Some(former_pin) = previous.intent.pin
+        {
+            let node = requested.unwrap_or(former_pin);
+            if node == former_pin {
+                return Ok(Some(former_pin));
+            }
+
             if !spec.placement.shared_folders {
                 let reason = format!(
                     "its files in {places} would stay behind; copy them, and use `covey move --force`"
@@ -52,32 +68,43 @@ impl Supervision {
         if requested.is_some() || !is_bound {
             return Ok(requested);
         }
-        let holder = previous.spec.instances().find_map(|name| Some(self.holder(&name, view)?.0));
+
+        let holder = previous
+            .spec
+            .instances()
+            .find_map(|name| self.holder(&name, view))
+            .map(|(node, _)| node);
         Ok(holder.or(previous.intent.pin).or(Some(actor)))
     }
 }
 
-/// Gives a version from before the replacement of a home computer the present home.
+/// Gives `spec` the present home of the agent, if `spec` is an old version whose home computer has
+/// been replaced since.
 pub(super) fn inherit_new_home(spec: &mut AgentSpec, previous: &AgentSpec, view: LocalView<'_>) {
-    let home = home_of(previous).filter(|_| !has_lost_home(previous, view));
-    if let Some(home) = home.filter(|_| has_lost_home(spec, view)) {
+    if let Some(home) = home_of(previous)
+        && !has_lost_home(previous, view)
+        && has_lost_home(spec, view)
+    {
         spec.set_home(home);
     }
 }
 
-/// Returns `previous` with the home of `spec`, if that replaces a computer which is no member.
+/// Returns a copy of `previous`. If its home is no longer a member, it gets the home of `spec`.
 ///
 /// # Errors
 ///
-/// The new home does not hold the data.
+/// Fails if the new home does not hold the data.
 pub(super) fn with_new_home(
     spec: &AgentSpec,
     previous: &AgentSpec,
     view: LocalView<'_>,
 ) -> Result<AgentSpec, SpecError> {
     let mut previous = previous.clone();
+    let Some(home) = home_of(spec) else { return Ok(previous) };
     let is_replaced = has_lost_home(&previous, view) && !has_lost_home(spec, view);
-    let Some(home) = home_of(spec).filter(|_| is_replaced) else { return Ok(previous) };
+    if !is_replaced {
+        return Ok(previous);
+    }
 
     if let Some((_, mount)) = spec.needed_home(None) {
         check_holder(spec, home, mount, view)?;
@@ -96,6 +123,7 @@ pub(super) fn check_at_home(
     if view.roster.role(home).is_none() {
         return Err(ContinuityError::HomeGone { name: spec.name.clone(), mount }.into());
     }
+
     check_holder(spec, home, mount, view)
 }
 
@@ -103,10 +131,12 @@ fn home_of(spec: &AgentSpec) -> Option<NodeId> {
     spec.compose_project()?.home
 }
 
+/// Whether the home computer of `spec` is no longer a member.
 fn has_lost_home(spec: &AgentSpec, view: LocalView<'_>) -> bool {
     home_of(spec).is_some_and(|home| view.roster.role(home).is_none())
 }
 
+/// Fails if a node other than `home` used the agent's data last. `mount` is named in the error.
 fn check_holder(
     spec: &AgentSpec,
     home: NodeId,
@@ -117,6 +147,14 @@ fn check_holder(
         return Ok(());
     }
 
-    let computer = name_of(view.gossip, home).map_or_else(|| home.short(), str::to_owned);
+    let computer = computer_name(home, view);
     Err(ContinuityError::Away { name: spec.name.clone(), mount, computer }.into())
+}
+
+/// Returns the name of `node` for an error message, or its short id if the name is unknown.
+pub(super) fn computer_name(node: NodeId, view: LocalView<'_>) -> String {
+    match name_of(view.gossip, node) {
+        Some(name) => name.to_owned(),
+        None => node.short(),
+    }
 }

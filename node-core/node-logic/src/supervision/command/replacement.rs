@@ -1,4 +1,9 @@
 //! Commands that replace the specification of an existing agent.
+//!
+//! An edit takes effect in one of two ways. A guarded update tries the new version instance by
+//! instance, and falls back to an earlier version if a trial fails. Otherwise a new intent restarts
+//! all instances at once. This file chooses between the two, and refuses edits after which the
+//! agent would not find its data.
 
 use covey_types::{
     agent::{AgentSpec, ContinuityError, Intent, SpecError, image::ServiceImages},
@@ -8,18 +13,31 @@ use covey_types::{
 };
 
 use super::{
-    AgentOrder, NamedTarget, delete_existing, delete_replica_intents, remove_assignments,
-    resolve_target, write_intent,
+    AgentOrder, NamedTarget, delete_existing, delete_replica_intents, local_files,
+    remove_assignments, resolve_target, write_intent,
 };
 use crate::{
     gossip::GossipState,
     outbox::{CommandError, Outbox},
     records::SharedKey,
     supervision::{
-        Lineage, LocalView, Supervision, Update, name_of, owner_of, proven_host::proven_host,
-        spec_of, versions,
+        Lineage, LocalView, Supervision, Update, owner_of, proven_host::proven_host, spec_of,
+        versions,
     },
 };
+
+/// How an edit affects an existing agent.
+#[derive(Clone, Copy)]
+struct EditPlan {
+    /// The specification and its owner stay the same, so no new version is written.
+    is_unchanged: bool,
+    /// The new version is tried, with an earlier version to fall back to.
+    is_guarded: bool,
+    /// The agent's chosen node stays the same.
+    keeps_pin: bool,
+    /// The new specification does not require restarting all instances at once.
+    keeps_instances: bool,
+}
 
 impl AgentOrder {
     /// Returns the order that replaces the specification of an agent, and keeps its pin. A stopped
@@ -47,72 +65,93 @@ impl Supervision {
         out: &mut Outbox,
     ) -> Result<(), CommandError> {
         let Intent { owner: actor, pin, .. } = restart;
-        let (gossip, name) = (view.gossip, spec.name.clone());
+        let gossip = view.gossip;
+        let name = spec.name.clone();
         self.check_first_folder(&spec, pin, &previous.spec, view)?;
-        let update = Update::of(gossip, &name);
-        let is_active = |instance: Name| {
-            self.holder(&instance, view).is_some_and(|(_, status)| status.phase.is_active())
-        };
-        let is_up = restart.run && previous.intent.run && previous.spec.instances().any(is_active);
-        let keeps_pin = pin == previous.intent.pin;
-        // The same specification from another user changes the owner only if there is a reason.
-        let keeps_owner = owner_of(gossip, &name).is_some_and(|owner| {
-            owner == actor || is_up && keeps_pin && view.roster.role(owner) >= Some(Role::Operator)
-        });
-        let is_unchanged = keeps_owner
-            && spec == *previous.spec
-            && update.is_none_or(|update| update.failure().is_none());
-        let is_worth_guarding = is_up
-            || previous.spec.data.is_some()
-            || update.is_some_and(|update| !update.is_complete());
-        let is_guarded =
-            is_worth_guarding && versions::next_fallback(gossip, &name, actor).is_some();
-        let gains_folder = spec.data.is_some() && previous.spec.data.is_none();
-        let keeps_instances = is_up && !gains_folder && (is_unchanged || is_guarded);
-        // A chosen node that is off does not keep a user from changing the agent.
-        let is_pin_off = pin.is_some_and(|node| !view.membership.is_present(node));
-        // Neither do original folders to which it cannot return.
-        let is_pin_barred = is_pin_off && pin == spec.home_of_data()
-            || pin.is_some_and(|node| Lineage::of(&name, view).originals_exclusion(node).is_some());
-        if !(keeps_pin && (is_pin_barred || keeps_instances && (is_unchanged || is_pin_off))) {
+
+        let plan = self.plan_edit(&spec, &restart, previous, view);
+        if must_check_pin(plan, &spec, pin, view) {
             self.check_pin(&spec, &name, &restart, view)?;
         }
+        let EditPlan { is_unchanged, is_guarded, keeps_pin, keeps_instances } = plan;
+        let is_dropped = |instance: &Name| spec.instances().all(|kept| kept != *instance);
 
         if keeps_instances && keeps_pin {
-            let is_dropped = |replica: &&Name| spec.instances().all(|kept| kept != **replica);
-            let dropped: Vec<Name> =
-                previous.replicas_with_intent.iter().filter(is_dropped).cloned().collect();
+            let mut dropped = previous.replicas_with_intent.clone();
+            dropped.retain(is_dropped);
             delete_replica_intents(&dropped, out);
         } else if keeps_instances && is_unchanged {
+            // Only the pin changes, which is an ordinary move.
             self.pin(name.clone(), pin, view, out)?;
         }
-        let changes_intent = !keeps_instances || !keeps_pin && !is_unchanged;
+
         if !is_unchanged && (is_guarded || !restart.run) {
             out.event_by(actor, EventKind::AgentUpdateRequested { name: name.clone() });
         } else if restart.run {
             out.event_by(actor, EventKind::AgentStartRequested { name: name.clone() });
         }
+
+        let changes_intent = !keeps_instances || (!keeps_pin && !is_unchanged);
         if changes_intent || !is_unchanged {
             remove_assignments(&previous.spec, gossip, out);
-            let is_dropped = |instance: &Name| spec.instances().all(|kept| kept != *instance);
             for key in [SharedKey::ProvenHost, SharedKey::StoppedServices] {
                 delete_existing(previous.spec.instances().filter(is_dropped).map(key), gossip, out);
             }
         }
+
         if !is_unchanged {
             versions::record_edit(&name, actor, view, out);
             versions::write_next(spec, actor, is_guarded, gossip, out);
         }
+
         if changes_intent {
             let only_unpins = keeps_instances && pin.is_none();
             let intent = if only_unpins { Intent { pin, ..previous.intent } } else { restart };
             delete_replica_intents(&previous.replicas_with_intent, out);
             write_intent(name, intent, out);
         }
+
         Ok(())
     }
 
-    /// Returns the reason why an update to `spec` would be refused for the sake of the agent's data;
+    /// Works out how replacing `previous` with `spec` affects the agent, without writing anything.
+    fn plan_edit(
+        &self,
+        spec: &AgentSpec,
+        restart: &Intent,
+        previous: &NamedTarget,
+        view: LocalView<'_>,
+    ) -> EditPlan {
+        let actor = restart.owner;
+        let update = Update::of(view.gossip, &spec.name);
+        let has_active_instance = previous.spec.instances().any(|instance| {
+            self.holder(&instance, view).is_some_and(|(_, status)| status.phase.is_active())
+        });
+        let is_up = restart.run && previous.intent.run && has_active_instance;
+        let keeps_pin = restart.pin == previous.intent.pin;
+
+        // If another user submits the same specification, the owner stays as long as it is an
+        // operator and the agent keeps running where it is.
+        let keeps_owner = match owner_of(view.gossip, &spec.name) {
+            Some(owner) if owner == actor => true,
+            Some(owner) => is_up && keeps_pin && view.roster.role(owner) >= Some(Role::Operator),
+            None => false,
+        };
+        let has_failed_update = update.is_some_and(|update| update.failure().is_some());
+        let is_unchanged = keeps_owner && *spec == *previous.spec && !has_failed_update;
+
+        let has_unfinished_update = update.is_some_and(|update| !update.is_complete());
+        let is_worth_guarding = is_up || previous.spec.data.is_some() || has_unfinished_update;
+        let is_guarded =
+            is_worth_guarding && versions::next_fallback(view.gossip, &spec.name, actor).is_some();
+
+        let gains_folder = spec.data.is_some() && previous.spec.data.is_none();
+        let keeps_instances = is_up && !gains_folder && (is_unchanged || is_guarded);
+
+        EditPlan { is_unchanged, is_guarded, keeps_pin, keeps_instances }
+    }
+
+    /// Returns why an update to `spec` would be refused for the sake of the agent's data;
     /// `None` also for an unknown agent.
     pub(crate) fn continuity_error(spec: &AgentSpec, view: LocalView<'_>) -> Option<SpecError> {
         let previous = resolve_target(&spec.name, view.gossip).ok()?;
@@ -132,20 +171,25 @@ impl Supervision {
         }
 
         for name in previous.instances() {
-            let host = self.holder(&name, view).map(|(node, _)| node);
-            let host = host.or_else(|| proven_host(view.gossip, &name));
-            let Some(host) = host.filter(|node| view.roster.role(*node).is_some()) else {
-                continue;
+            let host = match self.holder(&name, view) {
+                Some((node, _)) => Some(node),
+                None => proven_host(view.gossip, &name),
             };
-            let stays = view.membership.is_present(host)
-                && pin.is_none_or(|pin| pin == host || !view.membership.is_present(pin))
-                && spec.instances().any(|instance| instance == name);
+            let Some(host) = host else { continue };
+            if view.roster.role(host).is_none() {
+                continue;
+            }
+
+            let is_pinned_elsewhere =
+                pin.is_some_and(|pin| pin != host && view.membership.is_present(pin));
+            let is_kept = spec.instances().any(|instance| instance == name);
+            let stays = is_kept && view.membership.is_present(host) && !is_pinned_elsewhere;
             if !stays {
-                let computer =
-                    name_of(view.gossip, host).map_or_else(|| host.short(), str::to_owned);
+                let computer = local_files::computer_name(host, view);
                 return Err(ContinuityError::FirstFolder { name, computer }.into());
             }
         }
+
         Ok(())
     }
 
@@ -162,18 +206,47 @@ impl Supervision {
         out: &mut Outbox,
     ) {
         let Some(present) = spec_of(gossip, name) else { return };
+        let is_updating = Update::of(gossip, name).is_some_and(|update| !update.is_complete());
+        let is_own = owner_of(gossip, name) == Some(actor);
+        if is_updating || !self.is_settled() || !is_own {
+            return;
+        }
+
         let mut spec = AgentSpec::clone(present);
         spec.runtime.fill_pins(images);
-        let is_at_rest =
-            self.is_settled() && Update::of(gossip, name).is_none_or(|update| update.is_complete());
-        let is_own = owner_of(gossip, name) == Some(actor);
-        if is_at_rest && is_own && spec != **present && spec.check().is_ok() {
+        if spec != **present && spec.check().is_ok() {
             versions::rewrite_latest(spec, gossip, out);
         }
     }
 }
 
-/// Records in `spec` the images of the latest version from which it goes back to earlier ones.
+/// Whether an edit requires that the chosen node `pin` can run the agent right now.
+fn must_check_pin(
+    plan: EditPlan,
+    spec: &AgentSpec,
+    pin: Option<NodeId>,
+    view: LocalView<'_>,
+) -> bool {
+    if !plan.keeps_pin {
+        return true;
+    }
+    if plan.keeps_instances && plan.is_unchanged {
+        return false;
+    }
+    let Some(node) = pin else { return true };
+
+    // A chosen node that is off does not keep a user from changing the agent.
+    let is_off = !view.membership.is_present(node);
+    if is_off && (plan.keeps_instances || pin == spec.home_of_data()) {
+        return false;
+    }
+
+    // Neither do original folders on that node to which the agent cannot return.
+    Lineage::of(&spec.name, view).originals_exclusion(node).is_none()
+}
+
+/// If `spec` goes back to earlier images, records in it which images of the latest version it has
+/// abandoned.
 pub(super) fn skip_abandoned_images(spec: &mut AgentSpec, gossip: &GossipState) {
     let versions = versions::versions_of(gossip, &spec.name);
     let images: Vec<_> = versions.iter().map(|version| version.spec.runtime.images()).collect();
@@ -190,30 +263,31 @@ pub(super) fn check_continuity(
     restores_data: bool,
     view: LocalView<'_>,
 ) -> Result<(), SpecError> {
-    // The changes of an unfinished update are undone, so the data is that of its fallback.
-    let is_untried = |update: &Update<'_>| {
-        !update.is_complete() && !update.spec.instances().any(|name| update.has_passed(&name))
-    };
-    let update = Update::of(view.gossip, &spec.name).filter(is_untried);
-    let fallback = update.and_then(|update| update.fallback());
-    if fallback.is_some_and(|fallback| **fallback.spec == *spec) {
+    // The changes of an unfinished update are undone, so the data still fits its fallback.
+    if let Some(update) = Update::of(view.gossip, &spec.name)
+        && !update.is_complete()
+        && !update.spec.instances().any(|name| update.has_passed(&name))
+        && let Some(fallback) = update.fallback()
+        && **fallback.spec == *spec
+    {
         return Ok(());
     }
 
-    let base = super::local_files::with_new_home(spec, &previous.spec, view)?;
-    super::local_files::check_at_home(spec, &base, view)?;
+    let base = local_files::with_new_home(spec, &previous.spec, view)?;
+    local_files::check_at_home(spec, &base, view)?;
 
     // Concurrent edits can leave data under the name of an instance that no longer exists.
     let has_stranded_data = spec.instances().next().is_some_and(|first| {
         Lineage::of(&first, view).earlier().any(|tip| tip.version.set == previous.intent.data_set)
     });
+    let restores_folder = restores_data && spec.data.is_some();
+
     match spec.check_continuity(&base) {
+        Ok(()) => Ok(()),
         Err(ContinuityError::Replicas { .. }) if has_stranded_data => Ok(()),
-        Err(ContinuityError::Volume { .. } | ContinuityError::Path { .. })
-            if restores_data && spec.data.is_some() =>
-        {
+        Err(ContinuityError::Volume { .. } | ContinuityError::Path { .. }) if restores_folder => {
             Ok(())
         }
-        result => Ok(result?),
+        Err(error) => Err(error.into()),
     }
 }

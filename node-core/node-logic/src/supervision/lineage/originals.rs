@@ -1,4 +1,8 @@
 //! Original folders of a stack: its first start on them, and its return to them (D6, D7).
+//!
+//! A stack may keep its data in a person's own folders, the originals, on one computer: its home.
+//! Other nodes run the stack from snapshots of these folders. Meanwhile the person may edit the
+//! originals, so the stack must not return and overwrite them until that person has decided.
 
 use covey_types::{
     agent::{DataSnapshot, FolderState, SnapshotCause, Version},
@@ -8,8 +12,9 @@ use covey_types::{
 use super::Lineage;
 use crate::{records::SharedKey, supervision::placement::Exclusion};
 
-/// Most work that counts as the last seconds of a crashed instance, in seconds: twice the default
-/// limit for data loss. An instance with more was cut off, and people may have edited its files.
+/// Longest work, in seconds, that is put down to the last moments of a crashed instance: twice the
+/// default limit for data loss. An instance that worked longer was cut off from the cluster, and
+/// people may have edited its files.
 const MAX_CRASH_WORK_S: u64 = 120;
 
 impl<'a> Lineage<'a> {
@@ -25,11 +30,15 @@ impl<'a> Lineage<'a> {
 
     /// Returns `true` if the stack has continued without its original folders.
     pub(crate) fn are_originals_outdated(&self) -> bool {
-        let Some((home, holder)) = self.original_node.zip(self.holder) else { return false };
-        let lacks_head = self.folder_on(home).zip(self.head).is_some_and(|(folder, head)| {
-            !folder.is_open() && !folder.version.descends_from(&head.version)
-        });
-        holder.node != home || lacks_head
+        let Some(home) = self.original_node else { return false };
+        let Some(holder) = self.holder else { return false };
+        if holder.node != home {
+            return true;
+        }
+
+        let Some(folder) = self.folder_on(home) else { return false };
+        let Some(head) = self.head else { return false };
+        !folder.is_open() && !folder.version.descends_from(&head.version)
     }
 
     /// Returns the conflict in the original folders about which a person has to decide.
@@ -39,13 +48,17 @@ impl<'a> Lineage<'a> {
             return self.conflicts().find(|tip| tip.precedence.edits.is_some());
         };
 
-        let side = self.conflicts().find(|tip| tip.version == folder.version)?;
-        let is_crash_only = side.cause == SnapshotCause::Crashed
-            && side.version.work_beyond(&self.head?.version) <= MAX_CRASH_WORK_S;
+        let conflict = self.conflicts().find(|tip| tip.version == folder.version)?;
+        let is_crash_only = conflict.cause == SnapshotCause::Crashed
+            && conflict.version.work_beyond(&self.head?.version) <= MAX_CRASH_WORK_S;
+
         // The changes of a failed update or a rollback are set aside on purpose, in the same term.
-        let was_away = self.holder?.term > side.term || self.head?.node != home;
-        let is_doubtful = was_away && !is_crash_only;
-        (side.precedence.edits.is_some() || is_doubtful).then_some(side)
+        // Changes are only in doubt if the stack has run elsewhere.
+        let was_away = self.holder?.term > conflict.term || self.head?.node != home;
+        let may_have_edits = was_away && !is_crash_only;
+        let has_edits = conflict.precedence.edits.is_some();
+
+        if has_edits || may_have_edits { Some(conflict) } else { None }
     }
 
     /// Excludes a node on which a start would find empty folders, or overwrite a person's changes.
@@ -54,16 +67,21 @@ impl<'a> Lineage<'a> {
         if folder.is_some_and(|folder| folder.has_edits) {
             return Some(Exclusion::OriginalsEdited);
         }
-        if self.original_node? != node {
-            return self.needs_originals().then_some(Exclusion::NoCopyOfOriginals);
+
+        // Any node but the home needs a snapshot to start from (D6).
+        let home = self.original_node?;
+        if node != home {
+            return if self.needs_originals() { Some(Exclusion::NoCopyOfOriginals) } else { None };
         }
 
+        // If the folder was left open, no snapshot shows yet whether it has changed.
         let folder = folder?;
         if folder.is_open() {
-            let is_succeeded = self.holder?.term > folder.holder.term;
-            return is_succeeded.then_some(Exclusion::OriginalsUnchecked);
+            let has_successor = self.holder?.term > folder.holder.term;
+            return if has_successor { Some(Exclusion::OriginalsUnchecked) } else { None };
         }
-        self.undecided_originals().map(|_| Exclusion::OriginalsEdited)
+
+        if self.undecided_originals().is_some() { Some(Exclusion::OriginalsEdited) } else { None }
     }
 
     /// Returns `true` if a person has removed the agent to which a version belonged.
@@ -72,6 +90,7 @@ impl<'a> Lineage<'a> {
         !self.is_current(version) && removal.is_some()
     }
 
+    /// Returns the folder on `node`, if it belongs to the agent's data set.
     fn folder_on(&self, node: NodeId) -> Option<&'a FolderState> {
         self.record(node)?.folder.as_ref().filter(|folder| self.is_current(&folder.version))
     }

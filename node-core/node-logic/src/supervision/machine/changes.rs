@@ -1,10 +1,14 @@
-//! Changes of the replicated state: agents to evaluate again.
+//! Works out which agents must be evaluated again after a change of the replicated state.
+//!
+//! The handlers here update the indexes of supervision, and add agents to the `dirty` set for the
+//! next `reconcile`. This file also implements settling (S3): after a start or a stall, a node
+//! places no agents until it has compared its state with the members, or has waited long enough.
 
 use std::sync::Arc;
 
 use covey_cluster_logic::cluster_state::Voters;
 use covey_types::{
-    agent::{PartitionClass, replica::base_of},
+    agent::{AgentStatus, PartitionClass, replica::base_of},
     ids::{Name, NodeId},
     limits::{MAX_SETTLE_TIME, SETTLE_TIMEOUT},
     secret::SecretName,
@@ -16,9 +20,7 @@ use crate::{
     gossip::GossipState,
     outbox::Outbox,
     records::{NodeRecord, NodeRecordKey, PeerState, SharedKey},
-    supervision::{
-        HostedAgent, LocalView, PartitionSide, Relations, Supervision, desired_state, spec_of,
-    },
+    supervision::{LocalView, PartitionSide, Relations, Supervision, desired_state, spec_of},
 };
 
 impl Supervision {
@@ -26,18 +28,23 @@ impl Supervision {
     pub fn schedule_all_evaluations(&mut self, gossip: &GossipState) {
         self.relations = Relations::default();
         self.dirty.append(&mut self.tcp_ports.specs);
+
         for (key, _) in gossip.shared().iter() {
-            if let SharedKey::Spec(name) = key
-                && let Some(spec) = spec_of(gossip, name)
-            {
-                self.relations.record_spec(name, Some(spec));
-                self.tcp_ports.record_spec(name, Some(spec));
-                self.dirty.extend(spec.instances());
-            }
-            if let SharedKey::Assignment(name) = key {
-                self.dirty.insert(name.clone());
+            match key {
+                SharedKey::Spec(name) => {
+                    let Some(spec) = spec_of(gossip, name) else { continue };
+                    self.relations.record_spec(name, Some(spec));
+                    self.tcp_ports.record_spec(name, Some(spec));
+                    self.dirty.extend(spec.instances());
+                }
+                // The agent may have been removed, in which case its assignment must be deleted.
+                SharedKey::Assignment(name) => {
+                    self.dirty.insert(name.clone());
+                }
+                _ => {}
             }
         }
+
         self.dirty.extend(self.hosted.keys().cloned());
     }
 
@@ -50,12 +57,13 @@ impl Supervision {
 
     /// Ends the wait of S3 once the compared digests cover all members.
     pub(super) fn settle_if_synced(&mut self, view: LocalView<'_>) {
+        if !view.membership.covers_all_members(&self.synced) {
+            return;
+        }
+
         // The record of a member counts only once the member is considered up.
-        let is_seen = |node: &NodeId| view.membership.state(*node) != PeerState::Unseen;
-        if view.membership.covers_all_members(&self.synced) && self.synced.iter().all(is_seen) {
-            self.settles_at = None;
-            self.synced.clear();
-            self.schedule_all_evaluations(view.gossip);
+        if self.synced.iter().all(|node| view.membership.state(*node) != PeerState::Unseen) {
+            self.settle(view.gossip);
         }
     }
 
@@ -63,19 +71,25 @@ impl Supervision {
     /// synchronized yet; then it is extended, up to a limit.
     pub(super) fn on_settle_timeout(&mut self, view: LocalView<'_>) {
         let now = view.now.at;
-        let is_unsynced = |node: NodeId| {
+        let has_unsynced_member = view.roster.iter().any(|(node, _)| {
             node != self.me && view.membership.is_present(node) && !self.synced.contains(&node)
-        };
-        let has_unsynced_member = view.roster.iter().any(|(node, _)| is_unsynced(node));
+        });
+
         if has_unsynced_member && now.since(self.waiting_since) < MAX_SETTLE_TIME {
             self.settles_at = Some(now + Self::SWEEP_INTERVAL);
-            return;
+        } else {
+            self.settle(view.gossip);
         }
-        self.settles_at = None;
-        self.synced.clear();
-        self.schedule_all_evaluations(view.gossip);
     }
 
+    /// Ends the wait for the members, and marks every agent for evaluation.
+    fn settle(&mut self, gossip: &GossipState) {
+        self.settles_at = None;
+        self.synced.clear();
+        self.schedule_all_evaluations(gossip);
+    }
+
+    /// Handles a record that the node `origin` has published or withdrawn.
     pub(super) fn on_record(
         &mut self,
         origin: NodeId,
@@ -86,17 +100,7 @@ impl Supervision {
         match key {
             NodeRecordKey::Agent(name) => self.on_status(origin, name, view, out),
             NodeRecordKey::Forwarding(name) => self.holders.record_target(origin, name, view),
-            NodeRecordKey::Summary => {
-                self.assignments.record_sample(origin);
-                self.dirty.append(&mut self.waiting);
-                if origin == self.me && self.tcp_ports.is_outdated(self.me, view) {
-                    let specs = self.tcp_ports.specs.iter();
-                    let specs = specs.filter_map(|name| spec_of(view.gossip, name));
-                    for spec in specs {
-                        self.dirty.extend(spec.instances());
-                    }
-                }
-            }
+            NodeRecordKey::Summary => self.on_summary(origin, view),
             NodeRecordKey::StartFailure(name) | NodeRecordKey::Data(name) => {
                 self.dirty.insert(name.clone());
             }
@@ -112,43 +116,72 @@ impl Supervision {
         }
     }
 
+    /// Handles a new summary of a node, whose load or settings may now suit a waiting agent.
+    fn on_summary(&mut self, origin: NodeId, view: LocalView<'_>) {
+        self.assignments.record_sample(origin);
+        self.dirty.append(&mut self.waiting);
+
+        if origin == self.me && self.tcp_ports.is_outdated(self.me, view) {
+            for name in &self.tcp_ports.specs {
+                if let Some(spec) = spec_of(view.gossip, name) {
+                    self.dirty.extend(spec.instances());
+                }
+            }
+        }
+    }
+
     /// Handles a new or withdrawn status of an agent.
     fn on_status(&mut self, origin: NodeId, name: &Name, view: LocalView<'_>, out: &mut Outbox) {
         let record = view.gossip.record_of(origin, &NodeRecordKey::Agent(name.clone()));
         let is_hosted = record.is_some();
-        if let Some(NodeRecord::Agent(status)) = record
-            && status.last_exit.is_some()
-            && self
-                .ended_agents
-                .get(name)
-                .is_none_or(|ended_status| ended_status.epoch <= status.epoch)
-        {
-            self.ended_agents.insert(name.clone(), Arc::clone(status));
+        if let Some(NodeRecord::Agent(status)) = record {
+            self.remember_exit(name, status);
         }
-        let (before, after) = self.holders.record_hosting(origin, name, is_hosted);
+
+        let (count_before, count_after) = self.holders.record_hosting(origin, name, is_hosted);
         if origin == self.me {
-            self.moves.on_own_status(origin, name, after > before, view, out);
-        } else if after < before {
+            let is_new = count_after > count_before;
+            self.moves.on_own_status(origin, name, is_new, view, out);
+        } else if count_after < count_before {
             self.holders.record_withdrawal(origin, name, view);
         }
         self.moves.observe(name, &self.holders, view);
+
         if is_hosted {
             self.assignments.remove(name);
         }
+
+        // If the node became full or has room again, the targets of waiting agents change.
         let max_agents = summary_of(view.gossip, origin).map_or(0, |summary| summary.max_agents);
-        // The node became full or has room again, which changes the targets of waiting agents.
-        if (before >= max_agents) != (after >= max_agents) {
+        let was_full = count_before >= max_agents;
+        let is_full = count_after >= max_agents;
+        if was_full != is_full {
             self.dirty.append(&mut self.waiting);
         }
+
         self.schedule_related_evaluations(name, view.gossip);
         self.dirty.insert(name.clone());
     }
 
+    /// Keeps the newest status that records an exit, so that the agent's restart history follows it
+    /// to its next node (S4).
+    fn remember_exit(&mut self, name: &Name, status: &Arc<AgentStatus>) {
+        if status.last_exit.is_none() {
+            return;
+        }
+
+        let is_newest = self.ended_agents.get(name).is_none_or(|known| known.epoch <= status.epoch);
+        if is_newest {
+            self.ended_agents.insert(name.clone(), Arc::clone(status));
+        }
+    }
+
     /// Handles a value that may have put another specification into effect under `name`.
     pub(super) fn on_spec(&mut self, name: &Name, view: LocalView<'_>, out: &mut Outbox) {
-        let spec = spec_of(view.gossip, name);
-        self.relations.record_spec(name, spec.map(|spec| &**spec));
-        self.tcp_ports.record_spec(name, spec.map(|spec| &**spec));
+        let spec = spec_of(view.gossip, name).map(|spec| &**spec);
+        self.relations.record_spec(name, spec);
+        self.tcp_ports.record_spec(name, spec);
+
         self.reset_history(name, out);
         self.schedule_evaluation(name, view.gossip);
         self.record_majority(view.now, view, true);
@@ -156,8 +189,12 @@ impl Supervision {
 
     /// Handles a passed trial, which lets the next replica take its turn, and may void a failure.
     pub(super) fn on_pass(&mut self, instance: &Name, view: LocalView<'_>, out: &mut Outbox) {
-        let has_spec = spec_of(view.gossip, instance).is_some();
-        let name = base_of(instance).filter(|_| !has_spec).unwrap_or_else(|| instance.clone());
+        // The update of a replica is stored under the name of the replicated agent.
+        let name = match base_of(instance) {
+            Some(base) if spec_of(view.gossip, instance).is_none() => base,
+            _ => instance.clone(),
+        };
+
         if view.gossip.shared().get(&SharedKey::UpdateFailure(name.clone())).is_some() {
             self.on_spec(&name, view, out);
         } else {
@@ -180,12 +217,7 @@ impl Supervision {
         gossip: &GossipState,
         out: &mut Outbox,
     ) {
-        let uses_secret = |name: &Name| {
-            desired_state(gossip, name).is_some_and(|desired| {
-                desired.spec.secrets.contains(secret) || desired.spec.runtime.pulls_with(secret)
-            })
-        };
-        self.clear_start_failures(|agent, _| uses_secret(agent), out);
+        self.clear_start_failures(|agent, _| uses_secret(agent, secret, gossip), out);
     }
 
     /// Marks an agent and its replicas for evaluation, after a change of the desired state.
@@ -193,13 +225,18 @@ impl Supervision {
         if let Some(spec) = spec_of(gossip, name) {
             self.dirty.extend(spec.instances());
         }
+
         // Local replicas beyond a reduced count must be evaluated too. Their names all start with
         // the agent's name and a dot.
         if let Ok(prefix) = Name::new(&format!("{name}.")) {
-            let replicas = self.hosted.range(prefix.clone()..).map(|(name, _)| name);
-            let replicas = replicas.take_while(|name| name.as_str().starts_with(prefix.as_str()));
-            self.dirty.extend(replicas.cloned());
+            for (replica, _) in self.hosted.range(prefix.clone()..) {
+                if !replica.as_str().starts_with(prefix.as_str()) {
+                    break;
+                }
+                self.dirty.insert(replica.clone());
+            }
         }
+
         self.schedule_related_evaluations(name, gossip);
         self.dirty.insert(name.clone());
     }
@@ -209,9 +246,11 @@ impl Supervision {
         if self.relations.is_empty() {
             return;
         }
-        for changed_name in [Some(name.clone()), base_of(name)].into_iter().flatten() {
-            for spec in self.relations.affected_by(&changed_name) {
-                if let Some(spec) = spec_of(gossip, &spec) {
+
+        // A relation may name a replica, or the replicated agent as a whole.
+        for changed_name in std::iter::once(name.clone()).chain(base_of(name)) {
+            for related_name in self.relations.affected_by(&changed_name) {
+                if let Some(spec) = spec_of(gossip, &related_name) {
                     self.dirty.extend(spec.instances());
                 }
             }
@@ -223,14 +262,17 @@ impl Supervision {
     pub(super) fn on_partition_change(&mut self, now: Now, view: LocalView<'_>) {
         self.dirty.append(&mut self.waiting);
         self.record_majority(now, view, false);
+
         if self.relations.any_requires_majority() {
-            let requires_majority =
-                |hosted: &&HostedAgent| hosted.spec.class == PartitionClass::MajorityOnly;
-            let instances = self.hosted.values().filter(requires_majority);
-            self.dirty.extend(instances.map(|hosted| hosted.spec.name.clone()));
+            for hosted in self.hosted.values() {
+                if hosted.spec.class == PartitionClass::MajorityOnly {
+                    self.dirty.insert(hosted.spec.name.clone());
+                }
+            }
         }
     }
 
+    /// Records whether this node's partition has a majority, if any agent depends on that (S6).
     pub(super) fn record_majority(&mut self, now: Now, view: LocalView<'_>, is_spec_change: bool) {
         if self.relations.any_requires_majority() {
             let members = view.roster.iter().map(|(node, _)| (node, reachability(view, node)));
@@ -243,4 +285,10 @@ impl Supervision {
         self.agent_leases.set_voters(voters);
         self.dirty.append(&mut self.waiting);
     }
+}
+
+/// Whether an agent needs `secret`, for its program or to pull its images.
+fn uses_secret(agent: &Name, secret: &SecretName, gossip: &GossipState) -> bool {
+    let Some(desired) = desired_state(gossip, agent) else { return false };
+    desired.spec.secrets.contains(secret) || desired.spec.runtime.pulls_with(secret)
 }

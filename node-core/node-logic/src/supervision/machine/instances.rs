@@ -1,4 +1,9 @@
 //! Instances of agents on this node: starts, stops and exits.
+//!
+//! An instance is one run of an agent, identified by its epoch. Supervision asks the runner to
+//! start and stop instances, and learns the results from a `HostReport`. After an unexpected exit,
+//! the restart rule decides whether the agent restarts, is finished, or is parked as failed because
+//! it has exceeded its restart limit. Every change of phase is published to the other members.
 
 use std::{ops::RangeInclusive, sync::Arc, time::Duration};
 
@@ -29,7 +34,7 @@ impl Supervision {
     /// network share runs at most 15 s after the share is mounted.
     const PARKED_DELAY: Duration = Duration::from_secs(10);
 
-    /// Handles a report of the host about an agent.
+    /// Handles the runner's report that an instance has started or exited.
     pub fn on_host(
         &mut self,
         now: Now,
@@ -40,14 +45,18 @@ impl Supervision {
     ) {
         let hosted = self.hosted.get_mut(name).filter(|hosted| hosted.status.epoch == epoch);
         let Some(hosted) = hosted else {
+            // The report is not about the current instance, but about one that runs beside it.
             self.on_spare_report(name, epoch, &report, out);
-            return self.on_other_instance(now, name, epoch, report, out);
+            self.on_other_instance(now, name, epoch, report, out);
+            return;
         };
+
         match report {
             HostReport::Started if hosted.status.phase == AgentPhase::Starting => {
                 hosted.migration = MigrationStage::None;
                 hosted.running_since = Some(now.at);
                 set_phase(now, hosted, AgentPhase::Running, out);
+
                 out.internal_event(InternalEvent::AgentRunning(Arc::clone(&hosted.spec), epoch));
                 out.event(EventKind::AgentStarted { name: name.clone() });
                 self.clear_start_failures(|agent, _| agent == name, out);
@@ -60,6 +69,7 @@ impl Supervision {
                 self.on_exit(now, name, exit, out);
             }
         }
+
         self.dirty.insert(name.clone());
     }
 
@@ -73,19 +83,24 @@ impl Supervision {
         health: ProjectHealth,
         out: &mut Outbox,
     ) {
-        let hosted = self.hosted.get_mut(name).filter(|hosted| hosted.status.epoch == epoch);
-        let Some(hosted) = hosted.filter(|hosted| hosted.status.phase.is_active()) else { return };
-        if health != ProjectHealth::Ready {
-            hosted.running_since = hosted.running_since.map(|_| now.at);
+        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        if hosted.status.epoch != epoch || !hosted.status.phase.is_active() {
+            return;
         }
+
+        if health != ProjectHealth::Ready && hosted.running_since.is_some() {
+            hosted.running_since = Some(now.at);
+        }
+
         let needs_data_folder = health == ProjectHealth::NeedsDataFolder;
         let fault = match health {
             ProjectHealth::Failing(fault) => Some(fault),
             ProjectHealth::Ready | ProjectHealth::Starting | ProjectHealth::NeedsDataFolder => None,
         };
-        if fault != hosted.status.service_fault
-            || needs_data_folder != hosted.status.needs_data_folder
-        {
+
+        let has_changed = fault != hosted.status.service_fault
+            || needs_data_folder != hosted.status.needs_data_folder;
+        if has_changed {
             hosted.status.service_fault = fault;
             hosted.status.needs_data_folder = needs_data_folder;
             publish_status(name, Some(&hosted.status), out);
@@ -93,13 +108,16 @@ impl Supervision {
         }
     }
 
+    /// Handles the exit of an agent's current instance.
     fn on_exit(&mut self, now: Now, name: &Name, exit: AgentExit, out: &mut Outbox) {
+        // A retry that fails in the same way as the attempt before it gets no event of its own.
         let mut is_repetition = false;
         if let ExitReason::CannotRun { error } = &exit.reason {
             is_repetition =
                 self.start_failures.get(name).is_some_and(|last| last.is_retry_of(error));
             self.publish_start_failure(now, name, error.clone(), out);
         }
+
         let Some(hosted) = self.hosted.get_mut(name) else { return };
         let epoch = hosted.status.epoch;
         if hosted.migration == MigrationStage::Arriving {
@@ -107,18 +125,20 @@ impl Supervision {
             out.internal_event(InternalEvent::ArrivalFailed(name.clone(), epoch, reason));
         }
         out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
+
+        // In the middle of a move, the other node may run the agent, so it is not restarted here.
         if hosted.migration != MigrationStage::None {
-            if let reason @ ExitReason::StopTimeout { .. } = exit.reason {
-                let name = name.clone();
-                let next_phase = AgentPhase::Stopping;
-                out.event(EventKind::AgentExited { name, reason, next: next_phase });
+            if matches!(exit.reason, ExitReason::StopTimeout { .. }) {
+                record_exit(name, exit.reason, AgentPhase::Stopping, out);
             }
             self.remove_hosted(name, out);
-            return self.report_all_stopped(out);
+            self.report_all_stopped(out);
+            return;
         }
+
+        // This node has asked for the exit, either to restart the agent or to give it up.
         if hosted.status.phase == AgentPhase::Stopping {
-            let next = AgentPhase::Stopping;
-            out.event(EventKind::AgentExited { name: name.clone(), reason: exit.reason, next });
+            record_exit(name, exit.reason, AgentPhase::Stopping, out);
             if let Some(reason) = hosted.restart_reason
                 && !self.leaving
             {
@@ -129,22 +149,24 @@ impl Supervision {
             self.report_all_stopped(out);
             return;
         }
+
+        // A program that cannot run here has not crashed; the next node is tried instead (S4).
         if matches!(exit.reason, ExitReason::CannotRun { .. }) {
-            let name = name.clone();
-            let reason = exit.reason;
-            self.remove_hosted(&name, out);
+            self.remove_hosted(name, out);
             if !is_repetition {
-                out.event(EventKind::AgentExited { name, reason, next: AgentPhase::Failed });
+                record_exit(name, exit.reason, AgentPhase::Failed, out);
             }
             return;
         }
+
         self.apply_restart_rule(now, name, exit, out);
     }
 
-    /// Restarts, finishes or parks an agent that has exited without a request.
+    /// Restarts, finishes or parks an agent that has exited on its own.
     fn apply_restart_rule(&mut self, now: Now, name: &Name, exit: AgentExit, out: &mut Outbox) {
         let Some(hosted) = self.hosted.get_mut(name) else { return };
         let mut rule = hosted.spec.restart;
+
         // A stack that was stopped for a failed hand-off has not finished its work.
         let was_stopped =
             matches!(exit.reason, ExitReason::Stopped | ExitReason::StopTimeout { .. });
@@ -152,7 +174,7 @@ impl Supervision {
             rule.policy = RestartPolicy::Permanent;
         }
 
-        let AgentStatus { exit_times, .. } = &mut hosted.status;
+        let exit_times = &mut hosted.status.exit_times;
         let consequence = ExitConsequence::from_exit(exit_times, now.wall, &rule, &exit);
         let (next_phase, delay) = match consequence {
             ExitConsequence::Restart(delay) => {
@@ -160,24 +182,25 @@ impl Supervision {
                 (AgentPhase::BackingOff, Some(delay))
             }
             ExitConsequence::Finish => (AgentPhase::Finished, None),
-            ExitConsequence::Park => {
-                let delay = hosted.spec.retries_after_failure().then_some(Self::PARKED_DELAY);
-                (AgentPhase::Failed, delay)
+            ExitConsequence::Park if hosted.spec.retries_after_failure() => {
+                (AgentPhase::Failed, Some(Self::PARKED_DELAY))
             }
+            ExitConsequence::Park => (AgentPhase::Failed, None),
         };
+
         // After a manual restart, the timer of an earlier exit may remain.
         self.restart_timers.retain(|(_, agent)| agent != name);
         if let Some(delay) = delay {
             self.restart_timers.insert((now.at + with_jitter(delay, out), name.clone()));
         }
-        out.event(EventKind::AgentExited {
-            name: name.clone(),
-            reason: exit.reason.clone(),
-            next: next_phase,
-        });
+
+        record_exit(name, exit.reason.clone(), next_phase, out);
+
         if consequence != ExitConsequence::Finish {
             hosted.status.crash_epoch = out.epoch(now);
-            hosted.crashes = hosted.crashes.saturating_add(u32::from(!exit.handling));
+            if !exit.handling {
+                hosted.crashes = hosted.crashes.saturating_add(1);
+            }
         }
         hosted.status.last_exit = Some(exit);
         hosted.status.last_exit_at = Some(now.wall);
@@ -187,6 +210,7 @@ impl Supervision {
     /// Handles the end of the delay after an exit.
     pub(super) fn on_restart_due(&mut self, now: Now, name: &Name, out: &mut Outbox) {
         let Some(hosted) = self.hosted.get_mut(name) else { return };
+
         if hosted.status.phase == AgentPhase::BackingOff {
             self.start_instance(now, name, PlacementReason::Restart, out);
         } else if hosted.status.phase == AgentPhase::Failed {
@@ -194,6 +218,7 @@ impl Supervision {
             // instance outlives the window of the restart rule.
             hosted.status.exit_times.fill(now.wall);
             hosted.status.restarts = hosted.status.restarts.saturating_add(1);
+
             // The conditions for running, such as a majority, are not checked for a parked agent.
             // The agent therefore passes through `BackingOff`, where `reconcile` checks them before
             // the start.
@@ -204,7 +229,7 @@ impl Supervision {
         }
     }
 
-    /// Forgets the exits of the agents that have recovered, so that no later instance inherits them.
+    /// Forgets the exits of agents that have recovered, so that no later instance inherits them.
     pub(super) fn forget_old_exits(&mut self, now: Now, out: &mut Outbox) {
         for (name, hosted) in &mut self.hosted {
             let window = Duration::from_millis(hosted.spec.restart.window_ms);
@@ -223,9 +248,13 @@ impl Supervision {
         self.hosted.values().map(|hosted| hosted.spec.stop_grace()).max().unwrap_or_default()
     }
 
+    /// Ends an instance that has lost the agent's name, or whose move to this node was cancelled.
     pub(super) fn on_claim_lost(&mut self, now: Now, name: &Name, epoch: Epoch, out: &mut Outbox) {
-        let hosted = self.hosted.get(name).filter(|hosted| hosted.status.epoch == epoch);
-        let Some(hosted) = hosted else { return };
+        let Some(hosted) = self.hosted.get(name) else { return };
+        if hosted.status.epoch != epoch {
+            return;
+        }
+
         if hosted.migration == MigrationStage::Sent {
             self.retire(now, name, out);
         } else {
@@ -244,11 +273,14 @@ impl Supervision {
     ) {
         let Some(hosted) = self.hosted.get(name) else { return };
         let epoch = hosted.status.epoch;
+
         // A replacement that restarts for an update is not lost.
         let is_outdated = desired_state(view.gossip, name)
             .is_some_and(|desired| needs_restart(&hosted.spec, &desired.instance_spec()));
+        let is_replacement_lost =
+            !is_outdated && self.holder(name, view).is_some_and(|(node, _)| node == self.me);
 
-        if !is_outdated && self.holder(name, view).is_some_and(|(node, _)| node == self.me) {
+        if is_replacement_lost {
             out.internal_event(InternalEvent::HandOff(name.clone(), epoch, HandOffStep::Fails));
         } else {
             self.stop(now, name, None, out);
@@ -275,8 +307,10 @@ impl Supervision {
         out: &mut Outbox,
     ) {
         if self.spares.contains(&spec.name) {
-            return self.take_over_by_spare(now, &spec, &generations, reason, out);
+            self.take_over_by_spare(now, &spec, &generations, reason, out);
+            return;
         }
+
         // The loss of its node counts as an exit of the previous instance.
         let crash_epoch =
             if reason == PlacementReason::NodeDown { out.epoch(now) } else { Epoch(0) };
@@ -285,6 +319,7 @@ impl Supervision {
             crash_epoch,
             ..self.initial_status(now, &name, &generations, AgentPhase::Starting)
         };
+
         self.hosted.insert(name.clone(), HostedAgent::new(spec, status, MigrationStage::None));
         self.start_instance(now, &name, reason, out);
     }
@@ -298,26 +333,31 @@ impl Supervision {
         generations: &RangeInclusive<u64>,
         phase: AgentPhase,
     ) -> AgentStatus {
-        let ended_status = self
-            .ended_agents
-            .get(name)
-            .filter(|ended_status| generations.contains(&ended_status.generation));
-        AgentStatus {
+        let mut status = AgentStatus {
             epoch: Epoch(0),
             generation: *generations.end(),
             phase,
             since: now.wall,
-            restarts: ended_status.map_or(0, |ended_status| ended_status.restarts),
-            exit_times: ended_status
-                .map(|ended_status| ended_status.exit_times.clone())
-                .unwrap_or_default(),
+            restarts: 0,
+            exit_times: Vec::new(),
             crash_epoch: Epoch(0),
-            last_exit: ended_status.and_then(|ended_status| ended_status.last_exit.clone()),
-            last_exit_at: ended_status.and_then(|ended_status| ended_status.last_exit_at),
+            last_exit: None,
+            last_exit_at: None,
             service_fault: None,
             needs_data_folder: false,
             lease: StackLease::Unlimited,
+        };
+
+        if let Some(ended) = self.ended_agents.get(name)
+            && generations.contains(&ended.generation)
+        {
+            status.restarts = ended.restarts;
+            status.exit_times.clone_from(&ended.exit_times);
+            status.last_exit.clone_from(&ended.last_exit);
+            status.last_exit_at = ended.last_exit_at;
         }
+
+        status
     }
 
     /// Starts the next instance of a hosted agent.
@@ -330,18 +370,25 @@ impl Supervision {
     ) {
         let token = self.agent_leases.token(name, now.at);
         let Some(hosted) = self.hosted.get_mut(name) else { return };
+
+        // An exclusive agent runs only under a lease (S8).
         if hosted.spec.class == PartitionClass::Exclusive && token.is_none() {
-            return self.remove_hosted(name, out);
+            self.remove_hosted(name, out);
+            return;
         }
+
         hosted.restart_reason = None;
         hosted.status.epoch = out.epoch(now);
-        if !self.start_failures.get(name).is_some_and(FailedStart::is_offered) {
+        let is_retry = self.start_failures.get(name).is_some_and(FailedStart::is_offered);
+        if !is_retry {
             out.event(EventKind::AgentPlaced { name: name.clone(), reason });
         }
+
         let epoch = hosted.status.epoch;
         self.tcp_ports.close(&hosted.spec, out);
         out.effect(Effect::StartAgent { spec: Arc::clone(&hosted.spec), epoch, token });
         set_phase(now, hosted, AgentPhase::Starting, out);
+
         if hosted.spec.data.is_some() {
             out.internal_event(InternalEvent::AgentAwaitsData(Arc::clone(&hosted.spec), epoch));
         } else if hosted.spec.keeps_state() {
@@ -349,7 +396,7 @@ impl Supervision {
         }
     }
 
-    /// Stops an agent of this node; `replacement` contains the specification and generation of a new
+    /// Stops an agent of this node; `replacement` holds the specification and generation of a new
     /// instance to start here.
     pub(super) fn stop(
         &mut self,
@@ -359,20 +406,26 @@ impl Supervision {
         out: &mut Outbox,
     ) {
         let Some(hosted) = self.hosted.get_mut(name) else { return };
-        let restart_reason = replacement.is_some().then_some(PlacementReason::Requested);
+
+        // The old instance stops by its own specification, which may be replaced below.
         let grace = hosted.spec.stop_grace();
+
+        let mut restart_reason = None;
         if let Some((spec, generation)) = replacement {
+            restart_reason = Some(PlacementReason::Requested);
+
             hosted.spec = spec;
             hosted.status.generation = generation;
             hosted.status.restarts = 0;
             hosted.crashes = 0;
             hosted.status.exit_times.clear();
         }
+
         self.end_instance(now, name, restart_reason, grace, out);
     }
 
-    /// Ends the instance of an agent on this node; `restart_reason` is the reason for a new instance to
-    /// start here.
+    /// Ends the instance of an agent on this node. With a `restart_reason`, a new instance starts
+    /// here afterwards.
     pub(super) fn end_instance(
         &mut self,
         now: Now,
@@ -384,31 +437,34 @@ impl Supervision {
         self.cancel_successor(name, out);
         let Some(hosted) = self.hosted.get_mut(name) else { return };
         hosted.restart_reason = restart_reason;
-        match (hosted.status.phase, restart_reason) {
-            (AgentPhase::Arriving, _) => {
-                let epoch = hosted.status.epoch;
+
+        let epoch = hosted.status.epoch;
+        match hosted.status.phase {
+            AgentPhase::Arriving => {
                 out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
                 out.effect(Effect::StopAgent { name: name.clone(), epoch, grace });
             }
-            (AgentPhase::Starting | AgentPhase::Running | AgentPhase::Migrating, _) => {
-                let epoch = hosted.status.epoch;
+            AgentPhase::Starting | AgentPhase::Running | AgentPhase::Migrating => {
                 out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
-                let name = name.clone();
+
+                // During an update, a stack leaves its containers to the next instance.
                 let is_update = restart_reason == Some(PlacementReason::Update);
-                out.effect(if is_update && hosted.spec.outlives_node() {
-                    Effect::DetachAgent { name, epoch, grace }
+                if is_update && hosted.spec.outlives_node() {
+                    out.effect(Effect::DetachAgent { name: name.clone(), epoch, grace });
                 } else {
-                    Effect::StopAgent { name, epoch, grace }
-                });
+                    out.effect(Effect::StopAgent { name: name.clone(), epoch, grace });
+                }
                 set_phase(now, hosted, AgentPhase::Stopping, out);
             }
-            (AgentPhase::Stopping, _) => {}
-            (AgentPhase::BackingOff | AgentPhase::Finished | AgentPhase::Failed, Some(reason)) => {
-                self.start_instance(now, name, reason, out);
-            }
-            (AgentPhase::BackingOff | AgentPhase::Finished | AgentPhase::Failed, None) => {
-                self.remove_hosted(name, out);
-                self.report_all_stopped(out);
+            AgentPhase::Stopping => {}
+            // No program is running, so there is no exit to wait for.
+            AgentPhase::BackingOff | AgentPhase::Finished | AgentPhase::Failed => {
+                if let Some(reason) = restart_reason {
+                    self.start_instance(now, name, reason, out);
+                } else {
+                    self.remove_hosted(name, out);
+                    self.report_all_stopped(out);
+                }
             }
         }
     }
@@ -425,15 +481,16 @@ impl Supervision {
         if !self.agent_leases.on_lease_update(name, claim, lease_update) {
             return;
         }
+
         match lease_update {
             LeaseUpdate::Lost { .. } if self.hosted.contains_key(name) => {
                 self.stop_without_lease(now, name, out);
             }
+            // The next sweep requests the lease again.
+            LeaseUpdate::Lost { .. } => {}
             LeaseUpdate::Granted { .. } if self.leaving && !self.hosted.contains_key(name) => {
                 self.release(name, out);
             }
-            // The next sweep requests the lease again.
-            LeaseUpdate::Lost { .. } => {}
             LeaseUpdate::Granted { .. } => {
                 self.dirty.insert(name.clone());
             }
@@ -442,11 +499,13 @@ impl Supervision {
 
     /// Stops the agents whose leases are about to expire (S8).
     pub(super) fn stop_expiring_agents(&mut self, now: Now, out: &mut Outbox) {
-        for name in self.agent_leases.expired(now.at).cloned().collect::<Vec<_>>() {
+        let expired: Vec<Name> = self.agent_leases.expired(now.at).cloned().collect();
+        for name in expired {
             self.stop_without_lease(now, &name, out);
         }
     }
 
+    /// Stops an exclusive agent that has lost its lease, if it runs or is about to restart.
     fn stop_without_lease(&mut self, now: Now, name: &Name, out: &mut Outbox) {
         let live_phases = [
             AgentPhase::Starting,
@@ -495,6 +554,7 @@ impl Supervision {
         if hosted.status.epoch != epoch {
             return;
         }
+
         match (step, hosted.status.phase) {
             (HandOffStep::Begins, AgentPhase::Running) => {
                 set_phase(now, hosted, AgentPhase::Migrating, out);
@@ -520,19 +580,24 @@ impl Supervision {
         view: LocalView<'_>,
         out: &mut Outbox,
     ) {
-        let desired = desired_state(view.gossip, name);
         let is_here = self.hosted.contains_key(name) || self.spares.contains(name);
-        let (Some(desired_agent), false) = (desired, is_here) else {
-            out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
-            return;
+        let spec = match desired_state(view.gossip, name) {
+            Some(desired) if !is_here => desired.instance_spec(),
+            // The agent has been removed, or already has an instance on this node.
+            _ => {
+                out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
+                return;
+            }
         };
-        let spec = desired_agent.instance_spec();
+
         let status = AgentStatus {
             epoch,
             ..self.initial_status(now, name, &(generation..=generation), AgentPhase::Arriving)
         };
+
         self.tcp_ports.close(&spec, out);
         out.effect(Effect::StartAgent { spec: Arc::clone(&spec), epoch, token: None });
+
         let hosted = HostedAgent::new(spec, status, MigrationStage::Arriving);
         publish_status(name, Some(&hosted.status), out);
         self.hosted.insert(name.clone(), hosted);
@@ -546,20 +611,27 @@ impl Supervision {
         epoch: Epoch,
         out: &mut Outbox,
     ) {
-        let awaits_state = |hosted: &&mut HostedAgent| {
-            hosted.status.epoch == epoch && hosted.status.phase == AgentPhase::Arriving
-        };
-        let Some(hosted) = self.hosted.get_mut(name).filter(awaits_state) else { return };
+        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        if hosted.status.epoch != epoch || hosted.status.phase != AgentPhase::Arriving {
+            return;
+        }
+
         set_phase(now, hosted, AgentPhase::Starting, out);
+
         // An instance without a state to restore has started already.
         if !hosted.spec.hands_over_state() {
             self.on_host(now, name, epoch, HostReport::Started, out);
         }
     }
 
+    /// Lets the shutdown of this node proceed, if no instance is left to stop.
     pub(super) fn report_all_stopped(&self, out: &mut Outbox) {
-        let is_kept = |name| self.stacks.kept.contains(name);
-        if self.leaving && self.hosted.keys().all(is_kept) && self.retired.is_empty() {
+        if !self.leaving {
+            return;
+        }
+
+        let has_only_kept_stacks = self.hosted.keys().all(|name| self.stacks.kept.contains(name));
+        if has_only_kept_stacks && self.retired.is_empty() {
             out.internal_event(InternalEvent::AllStopped);
         }
     }
@@ -573,12 +645,19 @@ fn with_jitter(wait: Duration, out: &mut Outbox) -> Duration {
     Duration::from_micros((micros - micros / 4).saturating_add(jitter))
 }
 
+/// Records the event of an exit, after which the agent enters the phase `next`.
+pub(super) fn record_exit(name: &Name, reason: ExitReason, next: AgentPhase, out: &mut Outbox) {
+    out.event(EventKind::AgentExited { name: name.clone(), reason, next });
+}
+
+/// Changes the phase of an agent, and publishes its status.
 pub(super) fn set_phase(now: Now, hosted: &mut HostedAgent, phase: AgentPhase, out: &mut Outbox) {
     hosted.status.phase = phase;
     hosted.status.since = now.wall;
     publish_status(&hosted.spec.name, Some(&hosted.status), out);
 }
 
+/// Publishes the status of an agent on this node; `None` withdraws it.
 pub(super) fn publish_status(name: &Name, status: Option<&AgentStatus>, out: &mut Outbox) {
     let value = status.map(|status| NodeRecord::Agent(Arc::new(status.clone())));
     out.publish_record(NodeRecordKey::Agent(name.clone()), value);

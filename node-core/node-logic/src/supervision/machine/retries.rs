@@ -1,4 +1,8 @@
 //! Failed starts on this node, and the times at which it offers to repeat them (S15).
+//!
+//! A node that cannot run an agent publishes the failure, so that the agent is placed elsewhere.
+//! After a delay the node offers another attempt, which it gets if no other node is left. The
+//! periodic sweep of supervision makes these offers, and withdraws failures that have expired.
 
 use std::{sync::Arc, time::Duration};
 
@@ -32,7 +36,7 @@ pub(super) struct FailedStart {
 }
 
 impl FailedStart {
-    /// Delay before the next attempt. Two sweeps add to it.
+    /// Delay before the next attempt. It takes up to two more sweeps to make and use the offer.
     const RETRY_DELAY: Duration = Duration::from_secs(5);
     /// Delay before an attempt that takes the agent or its data away from a better node.
     const TRANSFER_DELAY: Duration = Duration::from_mins(1);
@@ -44,6 +48,7 @@ impl FailedStart {
         self.is_announced
     }
 
+    /// Whether this node has offered another attempt.
     pub(super) fn is_offered(&self) -> bool {
         self.record.is_due
     }
@@ -62,26 +67,30 @@ impl FailedStart {
         view: LocalView<'_>,
     ) -> Option<Duration> {
         let spec = desired.spec;
+
         // A new secret clears the failure, and providers lock out clients that repeat a wrong key.
         let awaits_secret = matches!(spec.runtime, Runtime::Endpoint { .. })
             || spec.secrets.iter().any(|secret| self.record.error.contains(secret.as_str()));
-        // Only the checks of files are always a few seconds old.
-        let is_missing = |requirement: &Requirement| {
-            matches!(
-                requirement,
-                Requirement::Program { .. }
-                    | Requirement::Folder(_)
-                    | Requirement::Path(_)
-                    | Requirement::Disk { .. }
-                    | Requirement::Share { .. }
-            ) && unmet_of(view.gossip, me).is_some_and(|unmet| unmet.contains_key(requirement))
-        };
-        if awaits_secret || spec.requirements().iter().any(is_missing) {
+        if awaits_secret {
             return None;
         }
 
+        if let Some(unmet) = unmet_of(view.gossip, me) {
+            let lacks_files = spec
+                .requirements()
+                .iter()
+                .any(|requirement| is_about_files(requirement) && unmet.contains_key(requirement));
+            if lacks_files {
+                return None;
+            }
+        }
+
+        // Registries limit pulls, so each refusal doubles the delay.
         let factor = 2_u32.saturating_pow(self.refusals);
         let delay = Self::RETRY_DELAY.saturating_mul(factor).min(Self::MAX_PULL_DELAY);
+
+        // An attempt is costly if it takes the agent from the node where it ran well, or from the
+        // node that has its data.
         let fallback = fallback_host(view.gossip, desired);
         let better_node = if self.has_crashed {
             fallback.filter(|node| view.membership.is_present(*node))
@@ -89,6 +98,7 @@ impl FailedStart {
             Lineage::of(&desired.name, view).home()
         };
         let needs_transfer = fallback != Some(me) && better_node.is_some_and(|node| node != me);
+
         Some(if needs_transfer { delay.max(Self::TRANSFER_DELAY) } else { delay })
     }
 
@@ -96,6 +106,19 @@ impl FailedStart {
         let value = NodeRecord::StartFailure(Arc::new(self.record.clone()));
         out.publish_record(NodeRecordKey::StartFailure(name.clone()), Some(value));
     }
+}
+
+/// Whether a requirement concerns files. Only these checks are always just a few seconds old, so
+/// only they prove that the cause of a failure still exists.
+fn is_about_files(requirement: &Requirement) -> bool {
+    matches!(
+        requirement,
+        Requirement::Program { .. }
+            | Requirement::Folder(_)
+            | Requirement::Path(_)
+            | Requirement::Disk { .. }
+            | Requirement::Share { .. }
+    )
 }
 
 impl Supervision {
@@ -109,6 +132,7 @@ impl Supervision {
         out: &mut Outbox,
     ) {
         let Some(hosted) = self.hosted.get(name) else { return };
+
         let refusals = if error.contains(StartFailure::REFUSED_PULL) {
             self.start_failures.get(name).map_or(0, |last| last.refusals).saturating_add(1)
         } else {
@@ -138,10 +162,16 @@ impl Supervision {
         self.clear_start_failures(|_, at| now.since(at) >= StartFailure::LIFETIME, out);
 
         for (name, failure) in &mut self.start_failures {
-            let desired = desired_state(view.gossip, name).filter(|_| !failure.record.is_due);
-            let delay = desired.and_then(|desired| failure.delay(self.me, &desired, view));
-            failure.is_announced = delay.is_some_and(|delay| now.since(failure.at) >= delay);
-            if failure.is_announced {
+            // An announcement lasts for one sweep.
+            failure.is_announced = false;
+            if failure.is_offered() {
+                continue;
+            }
+
+            let Some(desired) = desired_state(view.gossip, name) else { continue };
+            let Some(delay) = failure.delay(self.me, &desired, view) else { continue };
+            if now.since(failure.at) >= delay {
+                failure.is_announced = true;
                 failure.record.is_due = true;
                 failure.publish(name, out);
             }

@@ -1,9 +1,10 @@
 //! Spares: second instances of services, which answer requests while the node of the first instance
 //! is suspect (S14).
 //!
-//! A spare runs on the node that would take the service over. It has no status and no claim, so
-//! only gateways know it. A takeover makes the spare the instance of the service; after a return of
-//! the suspect, the spare stops.
+//! A node is suspect while it is silent for longer than expected, but not yet declared down. A
+//! spare runs on the node that would take the service over. It has no status and no claim, so only
+//! gateways know it, through the detours that this file publishes. A takeover makes the spare the
+//! instance of the service; if the suspect returns, the spare stops.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -53,8 +54,9 @@ struct Spare {
     epoch: Epoch,
     /// Generation of the intent at the start.
     generation: u64,
-    /// Node and epoch of the instance for which the spare stands in.
-    original: (NodeId, Epoch),
+    /// Node of the original, the instance for which the spare stands in.
+    suspect: NodeId,
+    original_epoch: Epoch,
     stage: SpareStage,
 }
 
@@ -62,7 +64,7 @@ struct Spare {
 enum SpareStage {
     Starting,
     Serving,
-    /// The spare gets no further requests, and finishes the others until this time.
+    /// The spare gets no new requests, and has until this time to finish the open ones.
     Finishing(Instant),
     Stopping,
 }
@@ -72,83 +74,117 @@ impl Supervision {
     /// failure detector call this ten times a second, so spares need no timer.
     pub(super) fn update_spares(&mut self, view: LocalView<'_>, out: &mut Outbox) {
         let now = view.now;
-        let unneeded = self.spares.local.iter().filter(|(_, spare)| !self.needs(spare, view));
-        for name in unneeded.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
+
+        let unneeded: Vec<Name> = self
+            .spares
+            .local
+            .iter()
+            .filter(|(_, spare)| !self.needs(spare, view))
+            .map(|(name, _)| name.clone())
+            .collect();
+        for name in unneeded {
             if let Some(spare) = self.spares.local.get_mut(&name) {
                 spare.wind_down(now, out);
             }
         }
+
         self.spares.considered.retain(|node| view.membership.state(*node) == PeerState::Suspect);
         for node in view.membership.overdue(now) {
-            let is_due = !self.spares.considered.contains(&node)
-                && view.membership.is_presumed_lost(now, node)
-                && !self.leaving
-                && self.may_place(view);
-            if is_due {
+            let is_newly_lost = !self.spares.considered.contains(&node)
+                && view.membership.is_presumed_lost(now, node);
+            if is_newly_lost && !self.leaving && self.may_place(view) {
                 self.spares.considered.insert(node);
                 self.start_spares(node, view, out);
             }
         }
+
         self.spares.publish_detours(view, out);
     }
 
-    /// Starts the spares for those services of `suspect` that this node would take over.
+    /// Starts spares for the services of `suspect` that this node would take over.
     fn start_spares(&mut self, suspect: NodeId, view: LocalView<'_>, out: &mut Outbox) {
-        let overdue = view.membership.overdue(view.now);
-        let candidates =
-            overdue.fold(self.candidates(view), |all, node| with_lost_node(&all, node));
-        let inputs = self.decision_inputs(view, &candidates);
-        let is_vacant =
-            |name: &Name| !self.hosted.contains_key(name) && !self.spares.contains(name);
-        let services: Vec<(Arc<AgentSpec>, u64, Epoch)> = view
-            .gossip
-            .agents_of(suspect)
-            .filter(|(name, _)| is_vacant(name))
-            .filter_map(|(name, status)| {
-                let desired = inputs.desired_state(name)?;
-                let service = || (desired.instance_spec(), status.generation, status.epoch);
-                inputs.starts_spare(&desired, suspect, status).then(service)
-            })
-            .take(MAX_SPARES.saturating_sub(self.spares.local.len()))
-            .collect();
-        for (spec, generation, original_epoch) in services {
-            let name = spec.name.clone();
-            let epoch = out.epoch(view.now);
-            out.event(EventKind::AgentPlaced {
-                name: name.clone(),
-                reason: PlacementReason::Spare,
-            });
-            self.tcp_ports.close(&spec, out);
-            out.effect(Effect::StartAgent { spec: Arc::clone(&spec), epoch, token: None });
-            let original = (suspect, original_epoch);
-            let spare = Spare { spec, epoch, generation, original, stage: SpareStage::Starting };
-            self.spares.local.insert(name, spare);
+        // Forecast the placement as if all overdue members were lost.
+        let mut candidates = self.candidates(view);
+        for node in view.membership.overdue(view.now) {
+            candidates = with_lost_node(&candidates, node);
         }
+
+        for (name, status) in view.gossip.agents_of(suspect) {
+            if self.spares.local.len() >= MAX_SPARES {
+                break;
+            }
+            if self.hosted.contains_key(name) || self.spares.contains(name) {
+                continue;
+            }
+
+            let Some(desired) = desired_state(view.gossip, name) else { continue };
+            if self.decision_inputs(view, &candidates).starts_spare(&desired, suspect, status) {
+                self.start_spare(view.now, desired.instance_spec(), suspect, status, out);
+            }
+        }
+    }
+
+    /// Starts a spare for the instance that `suspect` reports with the status `original`.
+    fn start_spare(
+        &mut self,
+        now: Now,
+        spec: Arc<AgentSpec>,
+        suspect: NodeId,
+        original: &AgentStatus,
+        out: &mut Outbox,
+    ) {
+        let name = spec.name.clone();
+        let epoch = out.epoch(now);
+        out.event(EventKind::AgentPlaced { name: name.clone(), reason: PlacementReason::Spare });
+        self.tcp_ports.close(&spec, out);
+        out.effect(Effect::StartAgent { spec: Arc::clone(&spec), epoch, token: None });
+
+        let spare = Spare {
+            spec,
+            epoch,
+            generation: original.generation,
+            suspect,
+            original_epoch: original.epoch,
+            stage: SpareStage::Starting,
+        };
+        self.spares.local.insert(name, spare);
     }
 
     /// Returns `true` while a spare stands in for its original, or bridges the time of a takeover.
     fn needs(&self, spare: &Spare, view: LocalView<'_>) -> bool {
+        if !spare.is_active() || self.leaving || !self.is_settled() {
+            return false;
+        }
+
         let name = &spare.spec.name;
-        let is_wanted = desired_state(view.gossip, name).is_some_and(|desired| {
-            desired.intent.run
-                && desired.intent.generation == spare.generation
-                && *desired.spec == spare.spec
-        });
-        let (suspect, _) = spare.original;
-        let is_missed = match (self.holder(name, view), view.membership.loss(view.now, suspect)) {
-            (Some((node, status)), _) if (node, status.epoch) == spare.original => {
-                view.membership.state(node) == PeerState::Suspect
-            }
-            (holder, Some(Loss::Seen { silent_for })) => {
+        let Some(desired) = desired_state(view.gossip, name) else { return false };
+        let is_up_to_date =
+            desired.intent.generation == spare.generation && *desired.spec == spare.spec;
+        if !desired.intent.run || !is_up_to_date {
+            return false;
+        }
+
+        // While the original still counts as the instance, the spare lasts as long as the
+        // suspicion.
+        let holder = self.holder(name, view);
+        if let Some((node, status)) = holder
+            && node == spare.suspect
+            && status.epoch == spare.original_epoch
+        {
+            return view.membership.state(node) == PeerState::Suspect;
+        }
+
+        // After the loss of the original, the spare serves until the next instance runs.
+        match view.membership.loss(view.now, spare.suspect) {
+            Some(Loss::Seen { silent_for }) => {
                 silent_for < Membership::RETURN_TIME
                     && holder.is_none_or(|(_, status)| status.phase == AgentPhase::Starting)
             }
-            (_, Some(Loss::Announced | Loss::Unseen) | None) => false,
-        };
-        spare.is_active() && is_wanted && is_missed && !self.leaving && self.is_settled()
+            Some(Loss::Announced | Loss::Unseen) | None => false,
+        }
     }
 
-    /// Handles a report of the host, if it concerns a spare.
+    /// Handles a report of the runner, if it concerns a spare.
     pub(super) fn on_spare_report(
         &mut self,
         name: &Name,
@@ -156,14 +192,17 @@ impl Supervision {
         report: &HostReport,
         out: &mut Outbox,
     ) {
-        let spare = self.spares.local.get_mut(name).filter(|spare| spare.epoch == epoch);
-        let Some(spare) = spare else { return };
+        let Some(spare) = self.spares.local.get_mut(name) else { return };
+        if spare.epoch != epoch {
+            return;
+        }
+
         match report {
             HostReport::Started if spare.stage == SpareStage::Starting => {
                 spare.enter(SpareStage::Serving, out);
             }
             HostReport::Started => {}
-            // The exit counts for nothing: a takeover makes its own attempt, and reports that one.
+            // The exit is not counted as a crash: a takeover makes and reports its own attempt.
             HostReport::Exited(_) => {
                 spare.enter(SpareStage::Stopping, out);
                 self.spares.local.remove(name);
@@ -184,19 +223,27 @@ impl Supervision {
     ) {
         let name = &spec.name;
         let Some(spare) = self.spares.local.get_mut(name) else { return };
-        if !spare.is_active() || spare.generation != *generations.end() || spare.spec != *spec {
-            return spare.stop(out);
+        let is_outdated = spare.generation != *generations.end() || spare.spec != *spec;
+        if !spare.is_active() || is_outdated {
+            spare.stop(out);
+            return;
         }
-        let (epoch, is_serving) = (spare.epoch, spare.stage == SpareStage::Serving);
+
+        let epoch = spare.epoch;
+        let is_serving = spare.stage == SpareStage::Serving;
         self.spares.local.remove(name);
+
         let status = AgentStatus {
             epoch,
             ..self.initial_status(now, name, generations, AgentPhase::Starting)
         };
+
         let mut hosted = HostedAgent::new(Arc::clone(spec), status, MigrationStage::None);
         out.event(EventKind::AgentPlaced { name: name.clone(), reason });
         set_phase(now, &mut hosted, AgentPhase::Starting, out);
         self.hosted.insert(name.clone(), hosted);
+
+        // The runner has reported the start already, and will not report it again.
         if is_serving {
             self.on_host(now, name, epoch, HostReport::Started, out);
             out.publish_record(NodeRecordKey::Spare(name.clone()), None);
@@ -223,29 +270,41 @@ impl DecisionInputs<'_> {
         suspect: NodeId,
         status: &AgentStatus,
     ) -> bool {
-        let is_met = |dependency: &Dependency| {
-            let mut hosts = self.running(&dependency.on);
-            hosts.any(|(node, _)| self.candidate(node).is_some_and(PlacementCandidate::present))
-        };
-        let is_target = || match self.choose_capable(desired, true) {
+        if !desired.spec.may_have_spare() || !desired.intent.run {
+            return false;
+        }
+
+        // A spare stands in only for an up-to-date instance that runs and is not on trial.
+        let is_steady = self.trial_of(desired).is_none()
+            && status.phase == AgentPhase::Running
+            && status.generation == desired.intent.generation;
+        let runs_on_suspect = self.holder(&desired.name).is_some_and(|(node, _)| node == suspect);
+        if !is_steady || !runs_on_suspect {
+            return false;
+        }
+
+        let has_dependencies =
+            desired.spec.depends_on.iter().all(|dependency| self.runs_on_present_node(dependency));
+        if !has_dependencies || !self.hold_reasons(desired).is_empty() {
+            return false;
+        }
+
+        match self.choose_capable(desired, true) {
             TargetChoice::Node(node) => node == self.me,
             TargetChoice::Assign(nodes) => nodes.first() == Some(&self.me),
             TargetChoice::Nowhere(_) => false,
-        };
-        desired.spec.may_have_spare()
-            && desired.intent.run
-            && self.trial_of(desired).is_none()
-            && status.phase == AgentPhase::Running
-            && status.generation == desired.intent.generation
-            && self.holder(&desired.name).is_some_and(|(node, _)| node == suspect)
-            && desired.spec.depends_on.iter().all(is_met)
-            && self.hold_reasons(desired).is_empty()
-            && is_target()
+        }
+    }
+
+    /// Whether an instance of `dependency` runs on a candidate that is not marked as lost.
+    fn runs_on_present_node(&self, dependency: &Dependency) -> bool {
+        self.running(&dependency.on)
+            .any(|(node, _)| self.candidate(node).is_some_and(PlacementCandidate::present))
     }
 }
 
 impl Spares {
-    /// Returns `true` if a spare of the agent is on this node, also one that stops.
+    /// Returns `true` if a spare of the agent is on this node, even if it is stopping.
     pub(super) fn contains(&self, name: &Name) -> bool {
         self.local.contains_key(name)
     }
@@ -261,22 +320,24 @@ impl Spares {
         let key = (name.clone(), origin);
         match view.gossip.record_of(origin, &NodeRecordKey::Spare(name.clone())) {
             Some(NodeRecord::Spare(epoch)) => self.reported.insert(key, *epoch),
-            Some(_) | None => self.reported.remove(&key),
+            _ => self.reported.remove(&key),
         };
         self.publish_detours(view, out);
     }
 
+    /// Tells the gateways which members are overdue and which spares answer, if that has changed.
     fn publish_detours(&mut self, view: LocalView<'_>, out: &mut Outbox) {
         let overdue: BTreeSet<NodeId> = view.membership.overdue(view.now).collect();
+
         let mut spares = BTreeMap::new();
         for ((name, node), epoch) in &self.reported {
-            if view.membership.is_present(*node)
-                && !overdue.contains(node)
-                && spec_of(view.gossip, name).is_some_and(|spec| spec.may_have_spare())
+            let is_reachable = view.membership.is_present(*node) && !overdue.contains(node);
+            if is_reachable && spec_of(view.gossip, name).is_some_and(|spec| spec.may_have_spare())
             {
                 spares.insert(name.clone(), Route { node: *node, epoch: *epoch, token: None });
             }
         }
+
         let detours = Detours { overdue, spares };
         if detours != self.detours {
             self.detours.clone_from(&detours);
@@ -304,24 +365,24 @@ impl Spare {
     }
 
     fn stop(&mut self, out: &mut Outbox) {
-        if self.stage != SpareStage::Stopping {
-            self.enter(SpareStage::Stopping, out);
-            let name = self.spec.name.clone();
-            out.effect(Effect::StopAgent {
-                name,
-                epoch: self.epoch,
-                grace: self.spec.stop_grace(),
-            });
+        if self.stage == SpareStage::Stopping {
+            return;
         }
+
+        self.enter(SpareStage::Stopping, out);
+        let name = self.spec.name.clone();
+        out.effect(Effect::StopAgent { name, epoch: self.epoch, grace: self.spec.stop_grace() });
     }
 
     /// Changes the stage. The record of the spare exists exactly while the spare serves.
     fn enter(&mut self, stage: SpareStage, out: &mut Outbox) {
+        let was_serving = self.stage == SpareStage::Serving;
         let is_serving = stage == SpareStage::Serving;
-        if is_serving != (self.stage == SpareStage::Serving) {
-            let record = is_serving.then_some(NodeRecord::Spare(self.epoch));
+        self.stage = stage;
+
+        if is_serving != was_serving {
+            let record = if is_serving { Some(NodeRecord::Spare(self.epoch)) } else { None };
             out.publish_record(NodeRecordKey::Spare(self.spec.name.clone()), record);
         }
-        self.stage = stage;
     }
 }

@@ -1,4 +1,9 @@
 //! Stacks of this node, whose containers keep running without it (S17).
+//!
+//! A stack is an agent that consists of containers. If the node crashes, a separate process, the
+//! watchdog, stops them when their lease ends; only then may another computer take the stack over.
+//! A stack that no other computer could run has an unlimited lease. This file chooses the leases,
+//! detaches from stacks at a shutdown, and attaches to them at the next start.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +35,8 @@ pub enum DetachReason {
 /// Instructions of a node for the watchdog of its stacks.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct StackLeases {
-    /// Stacks that may have running containers, with the times of those that can fail over.
+    /// Stacks that may have running containers, with their lease times; `None` if the lease is
+    /// unlimited.
     pub stacks: BTreeMap<Name, Option<LeaseTimes>>,
     /// `false` until the node has heard from the members after its start. The leases of its
     /// predecessor count until then, so that a node that keeps crashing renews none.
@@ -50,31 +56,38 @@ impl Supervision {
     /// Takes over the stacks that the previous process of this node has left running. They need no
     /// placement, because the members have waited for them.
     pub(crate) fn attach(&mut self, names: &[Name], view: LocalView<'_>, out: &mut Outbox) {
-        for desired in names.iter().filter_map(|name| desired_state(view.gossip, name)) {
-            if desired.intent.run && desired.spec.outlives_node() {
-                let generations = desired.intent.generation..=desired.intent.generation;
-                let spec = desired.instance_spec();
-                self.start(view.now, spec, generations, PlacementReason::Attached, out);
-                self.set_lease(&desired.name, StackLease::Limited, out);
+        for name in names {
+            let Some(desired) = desired_state(view.gossip, name) else { continue };
+            if !desired.intent.run || !desired.spec.outlives_node() {
+                continue;
             }
+
+            let generations = desired.intent.generation..=desired.intent.generation;
+            let spec = desired.instance_spec();
+            self.start(view.now, spec, generations, PlacementReason::Attached, out);
+            self.set_lease(name, StackLease::Limited, out);
         }
     }
 
     /// Exempts stacks from the graceful leave that follows.
     pub(crate) fn detach(&mut self, reason: DetachReason, view: LocalView<'_>, out: &mut Outbox) {
-        let is_steady = |hosted: &&HostedAgent| {
-            matches!(hosted.status.phase, AgentPhase::Starting | AgentPhase::Running)
-                && hosted.migration == MigrationStage::None
-        };
-        let stacks = self.active_stacks().filter(is_steady);
-        let stacks: Vec<_> = stacks.map(|it| (it.spec.name.clone(), it.status.lease)).collect();
+        let mut steady_stacks = Vec::new();
+        for hosted in self.active_stacks() {
+            let is_up = matches!(hosted.status.phase, AgentPhase::Starting | AgentPhase::Running);
+            if is_up && hosted.migration == MigrationStage::None {
+                steady_stacks.push((hosted.spec.name.clone(), hosted.status.lease));
+            }
+        }
 
-        for (name, lease) in stacks {
-            let lease = match (reason, lease) {
-                (DetachReason::Stop, _) if self.has_successor(&name, view) => continue,
-                (DetachReason::Stop, _) | (_, StackLease::Unlimited) => StackLease::Unlimited,
-                (DetachReason::Restart, _) => StackLease::Extended,
+        for (name, old_lease) in steady_stacks {
+            let lease = match reason {
+                // Another computer can take this stack, so it leaves like any other agent.
+                DetachReason::Stop if self.has_successor(&name, view) => continue,
+                DetachReason::Stop => StackLease::Unlimited,
+                DetachReason::Restart if old_lease == StackLease::Unlimited => old_lease,
+                DetachReason::Restart => StackLease::Extended,
             };
+
             self.set_lease(&name, lease, out);
             self.stacks.kept.insert(name);
         }
@@ -85,7 +98,7 @@ impl Supervision {
         &self.stacks.kept
     }
 
-    /// Handles the host's list of the services that a person has stopped.
+    /// Handles the runner's list of the services that a person has stopped.
     pub(crate) fn on_stopped_services(
         &self,
         name: &Name,
@@ -94,18 +107,24 @@ impl Supervision {
         gossip: &GossipState,
         out: &mut Outbox,
     ) {
-        if let Some(hosted) = self.hosted.get(name).filter(|it| it.status.epoch == epoch) {
+        if let Some(hosted) = self.hosted.get(name)
+            && hosted.status.epoch == epoch
+        {
             stopped_services::record(hosted, services, gossip, out);
         }
     }
 
     /// Returns the instructions for the watchdog.
     pub(crate) fn stack_leases(&self) -> StackLeases {
-        let entry = |hosted: &HostedAgent| {
-            let lease = Some(hosted.status.lease).filter(|lease| *lease != StackLease::Unlimited);
-            (hosted.spec.name.clone(), lease.map(|lease| lease.times(&hosted.spec)))
-        };
-        let stacks = self.active_stacks().map(entry).collect();
+        let mut stacks = BTreeMap::new();
+        for hosted in self.active_stacks() {
+            let times = match hosted.status.lease {
+                StackLease::Unlimited => None,
+                lease => Some(lease.times(&hosted.spec)),
+            };
+            stacks.insert(hosted.spec.name.clone(), times);
+        }
+
         StackLeases { stacks, is_decided: self.stacks.is_decided }
     }
 
@@ -116,38 +135,56 @@ impl Supervision {
         }
         self.stacks.is_decided = true;
 
-        let names: Vec<Name> = self.active_stacks().map(|it| it.spec.name.clone()).collect();
+        let names: Vec<Name> =
+            self.active_stacks().map(|hosted| hosted.spec.name.clone()).collect();
         for name in names {
-            let lineage = Lineage::of(&name, view);
-            let mut others = lineage.present().filter(|(node, _)| *node != self.me);
-            let has_copy = lineage.head_version().is_none()
-                || others.any(|(_, it)| it.tips.iter().any(|tip| lineage.is_current(&tip.version)));
-
-            let can_fail_over = has_copy && self.has_successor(&name, view);
+            let can_fail_over =
+                self.is_data_available_elsewhere(&name, view) && self.has_successor(&name, view);
             let lease = if can_fail_over { StackLease::Limited } else { StackLease::Unlimited };
             self.set_lease(&name, lease, out);
         }
     }
 
+    /// Whether another present node has a snapshot of a stack's data, or the stack has no data.
+    fn is_data_available_elsewhere(&self, name: &Name, view: LocalView<'_>) -> bool {
+        let lineage = Lineage::of(name, view);
+        if lineage.head_version().is_none() {
+            return true;
+        }
+
+        lineage.present().any(|(node, record)| {
+            node != self.me && record.tips.iter().any(|tip| lineage.is_current(&tip.version))
+        })
+    }
+
     /// Returns `true` if another present node may run a stack.
     fn has_successor(&self, name: &Name, view: LocalView<'_>) -> bool {
         let Some(desired) = desired_state(view.gossip, name) else { return false };
+
+        // A stack that travels with this portable computer is taken over only by choice.
         if desired.intent.pin == Some(self.me) && desired.travels(view) {
             return false;
         }
 
         let mut others = self.candidates(view);
         others.retain(|candidate| candidate.node != self.me);
-        let choice = self.decision_inputs(view, &others).choose_capable(&desired, true);
-        !matches!(choice, TargetChoice::Nowhere(_)) && choice != TargetChoice::Node(self.me)
+        match self.decision_inputs(view, &others).choose_capable(&desired, true) {
+            TargetChoice::Node(node) => node != self.me,
+            TargetChoice::Assign(_) => true,
+            TargetChoice::Nowhere(_) => false,
+        }
     }
 
     fn active_stacks(&self) -> impl Iterator<Item = &HostedAgent> {
-        self.hosted.values().filter(|it| it.spec.outlives_node() && it.status.phase.is_active())
+        self.hosted
+            .values()
+            .filter(|hosted| hosted.spec.outlives_node() && hosted.status.phase.is_active())
     }
 
     fn set_lease(&mut self, name: &Name, lease: StackLease, out: &mut Outbox) {
-        if let Some(hosted) = self.hosted.get_mut(name).filter(|it| it.status.lease != lease) {
+        if let Some(hosted) = self.hosted.get_mut(name)
+            && hosted.status.lease != lease
+        {
             hosted.status.lease = lease;
             publish_status(name, Some(&hosted.status), out);
         }

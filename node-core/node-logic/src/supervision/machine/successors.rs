@@ -1,4 +1,8 @@
-//! Steps of an update on this node, and the instances that run beside that of an agent meanwhile.
+//! Carries out the steps of an update on this node; `rollout` decides which step is due.
+//!
+//! A service can be updated without a gap. An instance of the new version, the successor, starts
+//! beside the current instance and later takes over its name. The former instance is then retired:
+//! it has a moment to finish its requests before it is stopped.
 
 use std::{sync::Arc, time::Duration};
 
@@ -9,22 +13,24 @@ use covey_types::{
     time::{Instant, Now},
 };
 
-use super::instances::set_phase;
+use super::instances::{record_exit, set_phase};
 use crate::{
     outbox::{Effect, HostReport, InternalEvent, Outbox},
     records::{SharedKey, SharedValue},
     supervision::{Successor, SuccessorStage, Supervision, rollout::UpdateStep},
 };
 
-/// Instance that has lost its place to another one on this node, and has not ended yet.
+/// Replaced instance or cancelled successor that has not exited yet.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct RetiredInstance {
     /// Time at which the instance is stopped; `None` afterwards.
     pub(super) stops_at: Option<Instant>,
+    /// Time that the instance gets to exit after it is asked to stop.
     grace: Duration,
 }
 
 impl Supervision {
+    /// Carries out one step in the update of the agent `name`.
     pub(super) fn execute_update(
         &mut self,
         now: Now,
@@ -54,42 +60,45 @@ impl Supervision {
             }
             UpdateStep::Fail(failure) => failure.publish(out),
         }
+
         // The next step may be due without any further change.
         self.dirty.insert(name.clone());
         self.waiting.insert(name.clone());
     }
 
-    /// Stops the instance of an agent, and starts one of `spec` afterwards.
+    /// Stops the instance of an agent, and starts an instance of `spec` afterwards.
     fn replace_instance(&mut self, now: Now, name: &Name, spec: Arc<AgentSpec>, out: &mut Outbox) {
         let Some(hosted) = self.hosted.get_mut(name) else { return };
         let grace = hosted.spec.stop_grace();
+
         hosted.spec = spec;
         hosted.status.restarts = 0;
         hosted.status.exit_times.clear();
+
         self.end_instance(now, name, Some(PlacementReason::Update), grace, out);
     }
 
     /// Makes the successor the instance of its agent. The former instance finishes its requests.
     fn switch_to_successor(&mut self, now: Now, name: &Name, out: &mut Outbox) {
         let Some(hosted) = self.hosted.get_mut(name) else { return };
-        let Some(Successor { spec, epoch, stage: SuccessorStage::Running(since) }) =
-            hosted.successor.take()
-        else {
-            return;
-        };
+        let Some(Successor { spec, epoch, stage }) = hosted.successor.take() else { return };
+        let SuccessorStage::Running(since) = stage else { return };
+
         let stops_at = Some(now.at + Self::FINISH_TIME);
         let former = RetiredInstance { stops_at, grace: hosted.spec.stop_grace() };
         self.retired.insert((name.clone(), hosted.status.epoch), former);
+
         hosted.spec = Arc::clone(&spec);
         hosted.running_since = Some(since);
         hosted.status.epoch = epoch;
         hosted.status.restarts = 0;
         hosted.status.exit_times.clear();
         set_phase(now, hosted, AgentPhase::Running, out);
+
         // The new claim replaces the former one, so the name has an owner at every moment.
         out.internal_event(InternalEvent::AgentRunning(spec, epoch));
-        let (reason, next) = (ExitReason::Stopped, AgentPhase::Stopping);
-        out.event(EventKind::AgentExited { name: name.clone(), reason, next });
+
+        record_exit(name, ExitReason::Stopped, AgentPhase::Stopping, out);
         out.event(EventKind::AgentPlaced { name: name.clone(), reason: PlacementReason::Update });
         out.event(EventKind::AgentStarted { name: name.clone() });
     }
@@ -97,16 +106,18 @@ impl Supervision {
     /// Stops the successor of an instance, if it has one. A successor never outlasts its
     /// predecessor, because a later instance would have a higher epoch (S2).
     pub(super) fn cancel_successor(&mut self, name: &Name, out: &mut Outbox) {
-        let successor = self.hosted.get_mut(name).and_then(|hosted| hosted.successor.take());
-        let Some(Successor { spec, epoch, stage }) = successor else { return };
-        if !matches!(stage, SuccessorStage::Ended(_)) {
-            let grace = spec.stop_grace();
-            self.retired.insert((name.clone(), epoch), RetiredInstance { stops_at: None, grace });
-            out.effect(Effect::StopAgent { name: name.clone(), epoch, grace });
+        let Some(hosted) = self.hosted.get_mut(name) else { return };
+        let Some(Successor { spec, epoch, stage }) = hosted.successor.take() else { return };
+        if matches!(stage, SuccessorStage::Ended(_)) {
+            return;
         }
+
+        let grace = spec.stop_grace();
+        self.retired.insert((name.clone(), epoch), RetiredInstance { stops_at: None, grace });
+        out.effect(Effect::StopAgent { name: name.clone(), epoch, grace });
     }
 
-    /// Handles a report of the host about a successor or a retired instance.
+    /// Handles a report of the runner about a successor or a retired instance.
     pub(super) fn on_other_instance(
         &mut self,
         now: Now,
@@ -115,16 +126,20 @@ impl Supervision {
         report: HostReport,
         out: &mut Outbox,
     ) {
-        let successor = self.hosted.get_mut(name).and_then(|hosted| hosted.successor.as_mut());
-        if let Some(successor) = successor.filter(|successor| successor.epoch == epoch) {
+        if let Some(hosted) = self.hosted.get_mut(name)
+            && let Some(successor) = &mut hosted.successor
+            && successor.epoch == epoch
+        {
             successor.stage = match report {
                 HostReport::Started => SuccessorStage::Running(now.at),
                 HostReport::Exited(exit) => SuccessorStage::Ended(exit),
             };
             self.dirty.insert(name.clone());
-        } else if matches!(report, HostReport::Exited(_))
-            && self.retired.remove(&(name.clone(), epoch)).is_some()
-        {
+            return;
+        }
+
+        let has_exited = matches!(report, HostReport::Exited(_));
+        if has_exited && self.retired.remove(&(name.clone(), epoch)).is_some() {
             out.internal_event(InternalEvent::AgentGone(name.clone(), epoch));
             self.report_all_stopped(out);
         }
@@ -133,9 +148,13 @@ impl Supervision {
     /// Stops the retired instances that had the time to finish their requests.
     pub(super) fn stop_retired_instances(&mut self, now: Now, out: &mut Outbox) {
         for ((name, epoch), retired) in &mut self.retired {
-            if retired.stops_at.take_if(|at| *at <= now.at).is_some() {
-                let (name, epoch, grace) = (name.clone(), *epoch, retired.grace);
-                out.effect(Effect::StopAgent { name, epoch, grace });
+            if retired.stops_at.is_some_and(|at| at <= now.at) {
+                retired.stops_at = None;
+                out.effect(Effect::StopAgent {
+                    name: name.clone(),
+                    epoch: *epoch,
+                    grace: retired.grace,
+                });
             }
         }
     }

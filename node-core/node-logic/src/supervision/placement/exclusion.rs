@@ -1,4 +1,8 @@
 //! Constraints that exclude a node for an agent.
+//!
+//! Placement considers only nodes without an exclusion. All violated constraints are collected, not
+//! just the first, because their texts explain to users why an agent cannot run on a computer. Most
+//! checks read the summary, in which a node publishes its system, load and policies.
 
 use covey_types::{
     agent::{AgentSpec, Intent, Isolation, PlacementStrategy, ProgramPolicy, RuntimeKind},
@@ -83,10 +87,10 @@ pub enum Exclusion {
     /// The agent is confined, and the system of the node cannot enforce that.
     #[error("cannot confine programs, which needs Linux 6.12 or later with Landlock")]
     NoConfinement,
-    /// The node is no reader of a secret of the agent.
+    /// The node may not read a secret of the agent.
     #[error("may not read the secret {0}")]
     Secret(SecretName),
-    /// The owner of the agent is no reader of one of its secrets.
+    /// The owner of the agent may not read one of its secrets.
     #[error("the computer that started the agent may not read the secret {0}")]
     SecretOfOwner(SecretName),
     /// The agent keeps data or state, and its owner does not trust the node with them.
@@ -121,6 +125,8 @@ pub fn exclusions(
     candidate: &PlacementCandidate<'_>,
 ) -> Vec<Exclusion> {
     let mut violations = Vec::new();
+
+    // The node must be available at all.
     if !candidate.present() {
         violations.push(Exclusion::Absent);
     }
@@ -134,30 +140,35 @@ pub fn exclusions(
         violations.push(Exclusion::NoSummary);
         return violations;
     };
+
+    // It must have the system and the resources that the agent needs.
     if candidate.agents >= summary.max_agents {
         violations.push(Exclusion::Full(summary.max_agents));
     }
     add_static_violations(spec, summary, &mut violations);
+
     let free = summary.memory_mib.saturating_sub(summary.load.used_mib);
     let needed = spec.placement.free_memory_mib;
     if free < needed {
         violations.push(Exclusion::Memory { free, needed });
     }
+
     let idle = candidate.idle_percent();
     let needed = spec.placement.free_cpu_percent;
     if idle < needed {
         violations.push(Exclusion::Cpu { idle, needed });
     }
+
+    // It must accept this kind of work from the agent's owner.
     if spec.placement.strategy == PlacementStrategy::Auction && summary.ask.is_none() {
         violations.push(Exclusion::NoAsk);
     }
     if !is_permitted(spec, intent, candidate.node, summary) {
-        let demands_isolation = summary.programs == ProgramPolicy::Confined;
-        violations.push(if demands_isolation {
-            Exclusion::Unconfined
+        if summary.programs == ProgramPolicy::Confined {
+            violations.push(Exclusion::Unconfined);
         } else {
-            Exclusion::Programs
-        });
+            violations.push(Exclusion::Programs);
+        }
     }
     if spec.runtime.confinement().is_some() && !summary.can_confine {
         violations.push(Exclusion::NoConfinement);
@@ -165,26 +176,33 @@ pub fn exclusions(
     if is_barred_away(spec, intent, candidate.node, summary) {
         violations.push(Exclusion::Away);
     }
+
+    // It must be trusted with the agent's data and secrets.
     if spec.keeps_state() && !is_keeper(spec, intent, candidate.node, Some(candidate.role)) {
         violations.push(Exclusion::NoKeeper);
     }
     let rights = candidate.secrets;
-    let secret = spec.secrets.iter().find(|name| rights.denies_reading(name, candidate.node));
-    violations.extend(secret.cloned().map(Exclusion::Secret));
-    let secret = spec.secrets.iter().find(|name| rights.denies_use(name, intent.owner));
-    violations.extend(secret.cloned().map(Exclusion::SecretOfOwner));
+    if let Some(secret) =
+        spec.secrets.iter().find(|name| rights.denies_reading(name, candidate.node))
+    {
+        violations.push(Exclusion::Secret(secret.clone()));
+    }
+    if let Some(secret) = spec.secrets.iter().find(|name| rights.denies_use(name, intent.owner)) {
+        violations.push(Exclusion::SecretOfOwner(secret.clone()));
+    }
+
     violations
 }
 
 /// Returns `true` if the owner of an agent trusts `node` with its data and with copies of its log.
-/// `role` is `None` for a node that is no member.
+/// `role` is `None` for a node that is not a member.
 #[must_use]
 pub fn is_keeper(spec: &AgentSpec, intent: &Intent, node: NodeId, role: Option<Role>) -> bool {
     spec.placement.keepers.includes(intent.owner, node, role)
 }
 
-/// Returns `true` if `node` is away from home, and the agent neither belongs to its user nor travels
-/// with it.
+/// Returns `true` if `node` is away from home, and the agent neither belongs to its user nor
+/// travels with it.
 #[must_use]
 pub fn is_barred_away(
     spec: &AgentSpec,
@@ -216,13 +234,18 @@ pub fn is_permitted(
     node: NodeId,
     summary: &NodeSummary,
 ) -> bool {
-    let is_foreign = spec.runtime.kind() != RuntimeKind::Builtin && intent.owner != node;
+    // The policy concerns only the programs of other users.
+    if spec.runtime.kind() == RuntimeKind::Builtin || intent.owner == node {
+        return true;
+    }
+
     match summary.programs {
-        ProgramPolicy::Own => !is_foreign,
-        // The isolation holds only for a valid specification, and an altered node signs any: with
-        // files that are written through the links of a stored tree, or with a relative volume.
+        ProgramPolicy::Own => false,
+        // The isolation holds only for a valid specification, and a tampered node can sign an
+        // invalid one: for example with a relative volume, or with files that are written through
+        // the links of a stored tree.
         ProgramPolicy::Confined => {
-            !is_foreign || spec.runtime.isolation() == Isolation::Full && spec.check().is_ok()
+            spec.runtime.isolation() == Isolation::Full && spec.check().is_ok()
         }
         ProgramPolicy::Cluster => true,
     }
@@ -239,13 +262,17 @@ pub fn is_suitable(spec: &AgentSpec, summary: &NodeSummary) -> bool {
 /// Adds the constraints that a node violates regardless of its load.
 fn add_static_violations(spec: &AgentSpec, summary: &NodeSummary, violations: &mut Vec<Exclusion>) {
     let rule = &spec.placement;
-    violations.extend(system_limit(spec, &summary.os).map(Exclusion::System));
+
+    if let Some(limit) = system_limit(spec, &summary.os) {
+        violations.push(Exclusion::System(limit));
+    }
     if !rule.os.is_empty() && !rule.os.contains(&summary.os) {
         violations.push(Exclusion::Os(summary.os.clone()));
     }
     if !rule.arch.is_empty() && !rule.arch.contains(&summary.arch) {
         violations.push(Exclusion::Arch(summary.arch.clone()));
     }
+
     for (label, value) in &rule.labels {
         if summary.labels.get(label) != Some(value) {
             violations.push(Exclusion::Label(label.clone(), value.clone()));

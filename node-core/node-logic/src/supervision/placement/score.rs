@@ -22,34 +22,38 @@ pub fn score(name: &str, node: NodeId, weight: u8) -> u32 {
     hasher.update(name.as_bytes());
     let mut hash_bytes = [0; 4];
     hasher.finalize_xof().fill(&mut hash_bytes);
-    let penalty = u64::from(negative_log2(u32::from_le_bytes(hash_bytes)))
-        * u64::from(NodeSummary::DEFAULT_WEIGHT)
-        / u64::from(weight.max(1));
+    let hash = u32::from_le_bytes(hash_bytes);
+
+    // The least penalty wins, so it is subtracted to make the highest score win.
+    let log = u64::from(negative_log2(hash));
+    let penalty = log * u64::from(NodeSummary::DEFAULT_WEIGHT) / u64::from(weight.max(1));
     u32::MAX - u32::try_from(penalty).unwrap_or(u32::MAX)
 }
 
-/// Returns the node responsible for `key` among `eligible`.
+/// Returns the steward of `key`: the one node among `eligible` that makes the decisions about it.
 ///
 /// Nodes with the same view select the same steward. Weights are ignored: they determine the number
 /// of agents per node, not the number of decisions.
 #[must_use]
 pub fn steward(key: &str, eligible: impl IntoIterator<Item = NodeId>) -> Option<NodeId> {
-    let scores =
-        eligible.into_iter().map(|node| (score(key, node, NodeSummary::DEFAULT_WEIGHT), node));
-    scores.max().map(|(_, node)| node)
+    eligible.into_iter().max_by_key(|&node| (score(key, node, NodeSummary::DEFAULT_WEIGHT), node))
 }
 
-/// Returns -log2((`hash` + 1) / 2^32) with [`FRACTION_BITS`] fractional binary digits, digit by digit
+/// Returns -log2((`hash` + 1) / 2^32) with [`FRACTION_BITS`] fractional bits, computed bit by bit
 /// (Turner, *A Fast Binary Logarithm Algorithm*, IEEE Signal Processing Magazine 2010).
 fn negative_log2(hash: u32) -> u32 {
     let number = u64::from(hash) + 1;
     let integer_part = number.ilog2();
-    // In [1, 2), with 31 fractional binary digits.
+
+    // The mantissa is `number` scaled into [1, 2), with 31 fractional binary digits.
     let mut mantissa = if integer_part > 31 {
         number >> (integer_part - 31)
     } else {
         number << (31 - integer_part)
     };
+
+    // Squaring the mantissa doubles its logarithm. If the square reaches 2, the next digit is 1,
+    // and halving brings the mantissa back into its range.
     let mut log = u64::from(integer_part);
     for _ in 0..FRACTION_BITS {
         mantissa = (mantissa * mantissa) >> 31;
@@ -57,6 +61,7 @@ fn negative_log2(hash: u32) -> u32 {
         mantissa >>= digit;
         log = log << 1 | digit;
     }
+
     // For a hash of 0 the result is 32, which exceeds `u32::MAX` by one and saturates.
     let max_log = 32_u64 << FRACTION_BITS;
     u32::try_from(max_log - log).unwrap_or(u32::MAX)

@@ -1,4 +1,7 @@
 //! Rights of members to secrets.
+//!
+//! The owner of a secret chooses its *audience*, the members that may read it. Placement uses these
+//! rights to keep an agent off the nodes that cannot read its secrets.
 
 use covey_types::{audience::Audience, certificate::Role, ids::NodeId, secret::SecretName};
 
@@ -8,7 +11,7 @@ use crate::{
     records::{SealedSecret, SharedKey, SharedValue},
 };
 
-/// Rights of members to secrets, by the owners' choices and the present roles.
+/// Derives who may read a secret from the owner's choice and the current roles of the members.
 #[derive(Clone, Copy, Debug)]
 pub struct SecretRights<'a> {
     pub shared: &'a SharedValues,
@@ -32,16 +35,21 @@ impl<'a> SecretRights<'a> {
         Some((owner, &**audience))
     }
 
-    /// Returns `true` if `node` is known to be no reader of a secret.
+    /// Returns `true` if `node` is known not to be a reader of a secret.
     #[must_use]
     pub fn denies_reading(self, name: &SecretName, node: NodeId) -> bool {
         let role = self.roster.role(node);
-        self.audience(name)
-            .map_or(role.is_none(), |(owner, audience)| !audience.includes(owner, node, role))
+        match self.audience(name) {
+            Some((owner, audience)) => !audience.includes(owner, node, role),
+            // Until the audience has arrived, only a node without a role can be ruled out.
+            None => role.is_none(),
+        }
     }
 
-    /// Returns `true` if the programs of the user of `node` must not get a secret, as they could
-    /// pass the value to an operator who is no reader. Admins can make themselves readers anyway.
+    /// Returns `true` if programs that the user of `node` submits must not get a secret.
+    ///
+    /// Such a program could pass the value to an operator who may not read it. Admins are exempt,
+    /// because they can make themselves readers anyway.
     #[must_use]
     pub fn denies_use(self, name: &SecretName, node: NodeId) -> bool {
         self.roster.role(node) == Some(Role::Operator) && self.denies_reading(name, node)

@@ -28,6 +28,7 @@ pub fn system_limit(spec: &AgentSpec, os: &str) -> Option<SystemLimit> {
     if os != "windows" {
         return None;
     }
+
     match &spec.runtime {
         Runtime::Builtin { .. } | Runtime::Endpoint { .. } => None,
         Runtime::Project(_) => Some(SystemLimit::Containers),
@@ -35,20 +36,23 @@ pub fn system_limit(spec: &AgentSpec, os: &str) -> Option<SystemLimit> {
             Some(SystemLimit::Exclusive)
         }
         Runtime::Program(program) if is_for_unix(program) => Some(SystemLimit::Executable),
-        Runtime::Program(_) => {
-            (spec.data.is_some() && spec.placement.os.is_empty()).then_some(SystemLimit::Snapshots)
+        // An agent that lists its systems has accepted the limit on snapshots.
+        Runtime::Program(_) if spec.data.is_some() && spec.placement.os.is_empty() => {
+            Some(SystemLimit::Snapshots)
         }
+        Runtime::Program(_) => None,
     }
 }
 
-/// Returns `true` if the command is an absolute path of Unix, or a file of the agent in one of its
-/// formats.
+/// Returns `true` if the command is an absolute Unix path, or names a `#!` script or an ELF binary
+/// among the agent's files.
 fn is_for_unix(program: &Program) -> bool {
     let Some(command) = program.command.first() else { return false };
+    if command.starts_with('/') {
+        return true;
+    }
+
     let path = relative_program(command).unwrap_or(command);
-    let file = program.files.iter().find(|file| file.path == path);
-    command.starts_with('/')
-        || file.is_some_and(|file| {
-            file.contents.starts_with(b"#!") || file.contents.starts_with(b"\x7fELF")
-        })
+    let Some(file) = program.files.iter().find(|file| file.path == path) else { return false };
+    file.contents.starts_with(b"#!") || file.contents.starts_with(b"\x7fELF")
 }

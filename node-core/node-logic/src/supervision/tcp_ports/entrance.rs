@@ -1,23 +1,24 @@
 //! Further addresses of agents: host names, published numbers, and ports for the local network.
 //!
-//! Every stationary computer serves all agents that are open to the local network, so a device may
-//! use the address of any. A portable computer serves only the agents that it runs.
+//! The *entrance* is the part of a node that serves agents to devices without Covey. Every
+//! stationary computer serves all agents that are open to the local network, so a device may use
+//! the address of any of them. A portable computer serves only the agents that it runs.
 
 use std::collections::BTreeSet;
 
 use covey_types::{
     agent::{AgentSpec, Port, PortReach, SpecError},
-    ids::{Name, NodeId},
+    ids::NodeId,
 };
 
-use super::{ListenerConsent, TcpPorts, loopback_ports, would_run_here};
+use super::{ListenerConsent, TcpPorts, loopback_ports, should_any_instance_run, would_run_here};
 use crate::{
     gossip::GossipState,
     outbox::{Effect, Entrance, Outbox},
-    supervision::{LocalView, ReportingNodes, Update, agent_specs, desired_state, stored_agent},
+    supervision::{LocalView, ReportingNodes, Update, agent_specs, stored_agent},
 };
 
-/// This node on its computer.
+/// This node, and whatever competes with it for the port numbers of its computer.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct NodeSite<'a> {
     pub(super) me: NodeId,
@@ -37,23 +38,30 @@ pub(super) fn has_further_address(port: &Port) -> bool {
 
 /// Returns `true` if devices may reach this port of `spec` now.
 ///
-/// A port that an update opens stays closed until all instances have passed their trial. The previous
-/// version answers meanwhile, and may lack the password or the confinement of the new one.
+/// A port that an update opens stays closed until all instances have passed their trial. The
+/// previous version answers meanwhile, and may lack the new version's password or confinement.
 fn is_open_to_lan(spec: &AgentSpec, port: &Port, gossip: &GossipState) -> bool {
-    let previous = || {
-        Update::of(gossip, &spec.name)
-            .filter(|update| update.failure().is_none() && !update.pending().is_empty())?
-            .fallback()
-    };
-    let was_open =
-        |old: &Port| old.reach == PortReach::Lan && old.tcp_number() == port.tcp_number();
-    port.reach == PortReach::Lan
-        && previous().is_none_or(|version| version.spec.ports.iter().any(was_open))
+    if port.reach != PortReach::Lan {
+        return false;
+    }
+
+    if let Some(update) = Update::of(gossip, &spec.name)
+        && update.failure().is_none()
+        && !update.pending().is_empty()
+        && let Some(previous) = update.fallback()
+    {
+        let old_ports = &previous.spec.ports;
+        return old_ports
+            .iter()
+            .any(|old| old.reach == PortReach::Lan && old.tcp_number() == port.tcp_number());
+    }
+
+    true
 }
 
 impl TcpPorts {
-    /// Publishes the entrance of this node if it has changed. Needs the current consent, and the
-    /// current ports for containers.
+    /// Publishes the entrance of this node if it has changed. The caller must have updated
+    /// `consent` and `for_containers` first.
     pub(super) fn update_entrance(
         &mut self,
         site: NodeSite<'_>,
@@ -62,27 +70,32 @@ impl TcpPorts {
         out: &mut Outbox,
     ) {
         let mut entrance = Entrance::default();
-        // Two partitions may have given a name or a number twice. The first agent then wins on
-        // every node.
-        for (spec, _) in self.specs.iter().rev().filter_map(|name| stored_agent(view.gossip, name))
-        {
-            let hosts = spec.ports.iter().flat_map(|port| &port.hosts);
-            entrance.hosts.extend(hosts.map(|host| (host.clone(), spec.name.clone())));
+
+        // Two partitions may have assigned a name or a number twice. With the reverse order, the
+        // first agent then wins on every node.
+        for name in self.specs.iter().rev() {
+            let Some((spec, _)) = stored_agent(view.gossip, name) else { continue };
+
+            for host in spec.ports.iter().flat_map(|port| &port.hosts) {
+                entrance.hosts.insert(host.clone(), spec.name.clone());
+            }
             if spec.ports.iter().any(|port| port.affinity) {
                 entrance.with_affinity.insert(spec.name.clone());
             }
             if spec.compose_project().is_some() {
                 entrance.stacks.insert(spec.name.clone());
             }
-            let should_run = |name: Name| {
-                desired_state(view.gossip, &name).is_some_and(|desired| desired.intent.run)
-            };
-            if self.consent.may_call && spec.instances().any(should_run) {
-                let holders = spec.instances().filter_map(|name| holders.holder(&name, view));
-                let nodes: Vec<NodeId> = holders.map(|(node, _)| node).collect();
+
+            if self.consent.may_call && should_any_instance_run(spec, view.gossip) {
+                let nodes: Vec<NodeId> = spec
+                    .instances()
+                    .filter_map(|instance| holders.holder(&instance, view))
+                    .map(|(node, _)| node)
+                    .collect();
                 self.add_listeners(&mut entrance, spec, &nodes, site, view.gossip);
             }
         }
+
         if entrance != self.entrance {
             self.entrance.clone_from(&entrance);
             out.effect(Effect::Serve(Box::new(entrance)));
@@ -101,24 +114,30 @@ impl TcpPorts {
         let NodeSite { me, neighbours, local_ports } = site;
         let ListenerConsent { is_portable, requested, .. } = &self.consent;
         let name = &spec.name;
+
+        // Among the nodes of one computer, only the first opens the ports that they share.
         let is_first_on_computer = neighbours.first().is_none_or(|neighbour| me < *neighbour);
         let is_on_computer = nodes.iter().any(|node| *node == me || neighbours.contains(node));
         let serves_devices = is_first_on_computer && (is_on_computer || !is_portable);
         let may_open = |number: u16| {
             is_on_computer || requested.contains(&number) || would_run_here(name, me, gossip)
         };
-        let may_be_on_computer = is_on_computer || nodes.is_empty() && !neighbours.is_empty();
+
+        // The port to announce is the HTTP port, or else the first TCP port that devices may reach.
         let mut service_port = None;
         for port in spec.ports.iter().rev().filter(|port| is_open_to_lan(spec, port, gossip)) {
             let Some(number) = port.tcp_number() else { continue };
             service_port = Some(number);
+
             // Like the port for containers, this one is closed while a program starts here, which
             // may listen at all addresses.
             let is_free = self.for_containers.get(&number) == Some(name);
-            if is_free && (nodes.contains(&me) || serves_devices && may_open(number)) {
+            let should_serve = nodes.contains(&me) || (serves_devices && may_open(number));
+            if is_free && should_serve {
                 entrance.lan_tcp.insert(number, name.clone());
             }
         }
+
         if let Some(port) = Port::first_http(&spec.ports) {
             let is_on_lan = is_open_to_lan(spec, port, gossip);
             if is_on_lan {
@@ -127,6 +146,9 @@ impl TcpPorts {
             if is_on_lan && serves_devices {
                 entrance.web.insert(name.clone());
             }
+
+            // If the agent runs or may start on this computer, its bindings belong to the engine.
+            let may_be_on_computer = is_on_computer || (nodes.is_empty() && !neighbours.is_empty());
             if let Some(number) = port.published_number()
                 && is_first_on_computer
                 && !local_ports.contains(&number)
@@ -139,8 +161,9 @@ impl TcpPorts {
                 }
             }
         }
+
         // A name has one owner in multicast DNS: the node of the first replica. A name with a
-        // namespace is no host name.
+        // namespace is not a valid host name.
         if let Some(port) = service_port
             && nodes.first() == Some(&me)
             && !name.as_str().contains('/')
@@ -151,28 +174,39 @@ impl TcpPorts {
 }
 
 /// Checks that the host names and the published number of `spec` belong to no other agent, and that
-/// it takes no published number. Returns the published numbers of all agents.
+/// `spec` uses no number that another agent publishes. Returns the published numbers of all agents.
 pub(super) fn check_claims(spec: &AgentSpec, gossip: &GossipState) -> Result<Vec<u16>, SpecError> {
     if spec.ports.is_empty() {
         return Ok(Vec::new());
     }
-    let published = |spec: &AgentSpec| spec.ports.iter().find_map(|port| port.published);
-    let takes = |spec: &AgentSpec, number: u16| {
-        published(spec) == Some(number) || loopback_ports(spec).any(|(own, _)| own == number)
-    };
-    let mut numbers = Vec::from_iter(published(spec));
+
+    let own_number = published_port(spec);
+    let mut numbers = Vec::from_iter(own_number);
     for other in agent_specs(gossip).filter(|other| other.name != spec.name) {
-        let other: &AgentSpec = other;
-        let is_taken = |host: &&String| other.ports.iter().any(|port| port.hosts.contains(*host));
-        if let Some(host) = spec.ports.iter().flat_map(|port| &port.hosts).find(is_taken) {
-            return Err(SpecError::HostTaken { host: host.clone(), owner: other.name.clone() });
+        for host in spec.ports.iter().flat_map(|port| &port.hosts) {
+            if other.ports.iter().any(|port| port.hosts.contains(host)) {
+                return Err(SpecError::HostTaken { host: host.clone(), owner: other.name.clone() });
+            }
         }
-        let claims = published(spec).into_iter().chain(published(other));
-        let mut claims = claims.filter(|number| !spec.may_share_port(other, *number));
-        if let Some(number) = claims.find(|number| takes(spec, *number) && takes(other, *number)) {
-            return Err(SpecError::PortTaken { number, owner: other.name.clone() });
+
+        let other_number = published_port(other);
+        for number in own_number.into_iter().chain(other_number) {
+            let both_use_it = uses_number(spec, number) && uses_number(other, number);
+            if both_use_it && !spec.may_share_port(other, number) {
+                return Err(SpecError::PortTaken { number, owner: other.name.clone() });
+            }
         }
-        numbers.extend(published(other));
+        numbers.extend(other_number);
     }
+
     Ok(numbers)
+}
+
+fn published_port(spec: &AgentSpec) -> Option<u16> {
+    spec.ports.iter().find_map(|port| port.published)
+}
+
+/// Returns `true` if an agent publishes `number`, or listens at it on loopback.
+fn uses_number(spec: &AgentSpec, number: u16) -> bool {
+    published_port(spec) == Some(number) || loopback_ports(spec).any(|(own, _)| own == number)
 }
