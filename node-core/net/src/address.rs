@@ -1,4 +1,7 @@
 //! Parsing of typed addresses, multiaddress helpers, and selection of addresses to dial or publish.
+//!
+//! A *multiaddress* is libp2p's form of an address, such as `/ip4/192.168.1.5/tcp/4000`. A
+//! link-local IPv6 address also needs a *zone*, the local interface through which it is reached.
 
 use std::{
     net::{IpAddr, SocketAddr, SocketAddrV6},
@@ -16,6 +19,8 @@ use super::{
 
 /// Timeout of a name lookup.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(2);
+/// Longest host name that DNS permits, in bytes.
+const MAX_HOST_LENGTH: usize = 253;
 
 /// Address typed by a person.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,32 +35,24 @@ impl TypedAddress {
     /// Parses `host`, `host:port`, `[v6]:port`, an IP address, or a multiaddress.
     pub(super) fn parse(text: &str) -> Result<Self, DialAddressError> {
         let text = text.trim();
-        let bad_address = || DialAddressError::BadAddress(text.to_owned());
-        if text.starts_with('/') {
-            return text.parse().ok().and_then(Self::from_multiaddr).ok_or_else(bad_address);
-        }
-        let parse_host = |host: &str, port| {
-            let is_host_char = |c: char| c.is_ascii_alphanumeric() || ".-_:%".contains(c);
-            let is_valid = !host.is_empty() && host.len() <= 253 && host.chars().all(is_host_char);
-            is_valid.then(|| Self::Host(host.to_owned(), port)).ok_or_else(bad_address)
+        let parsed = if text.starts_with('/') {
+            text.parse().ok().and_then(Self::from_multiaddr)
+        } else {
+            Self::from_host_and_port(text)
         };
-        if let Some(rest) = text.strip_prefix('[') {
-            let (ip, port) = rest.split_once(']').ok_or_else(bad_address)?;
-            let port = match port.strip_prefix(':') {
-                Some(port) => parse_port(port).ok_or_else(bad_address)?,
-                None if port.is_empty() => DEFAULT_LOBBY_PORT,
-                None => return Err(bad_address()),
-            };
-            return parse_host(ip, port);
+
+        parsed.ok_or_else(|| DialAddressError::BadAddress(text.to_owned()))
+    }
+
+    fn from_host_and_port(text: &str) -> Option<Self> {
+        let (host, port) = split_host_and_port(text)?;
+        let has_valid_chars =
+            host.chars().all(|c| c.is_ascii_alphanumeric() || ".-_:%".contains(c));
+        if host.is_empty() || host.len() > MAX_HOST_LENGTH || !has_valid_chars {
+            return None;
         }
-        match text.rsplit_once(':') {
-            // Without brackets, further colons mean a bare IPv6 address. The exception is an
-            // address with a zone, which may be followed by a port.
-            Some((name, port)) if !name.contains(':') || name.contains('%') => {
-                parse_host(name, parse_port(port).ok_or_else(bad_address)?)
-            }
-            Some(_) | None => parse_host(text, DEFAULT_LOBBY_PORT),
-        }
+
+        Some(Self::Host(host.to_owned(), port))
     }
 
     fn from_multiaddr(address: Multiaddr) -> Option<Self> {
@@ -63,8 +60,9 @@ impl TypedAddress {
             return Some(Self::Host(format!("{}%{zone}", ip_of(&address)?), tcp_port(&address)?));
         }
         if ip_of(&address).is_some() {
-            return is_tcp(&address).then_some(Self::Exact(address));
+            return if is_tcp(&address) { Some(Self::Exact(address)) } else { None };
         }
+
         let mut parts = address.iter();
         let host = match parts.next()? {
             Protocol::Dns(host) | Protocol::Dns4(host) | Protocol::Dns6(host) => host.into_owned(),
@@ -82,16 +80,42 @@ impl TypedAddress {
             Self::Exact(address) => return Ok(vec![address.clone()]),
             Self::Host(host, port) => (host, *port),
         };
+
         if let Ok(ip) = host.parse::<IpAddr>() {
             let zones = if is_link_local(ip) { interfaces::zones() } else { Vec::new() };
             return Ok(multiaddrs(ip, port, &zones));
         }
-        let unknown_host = || DialAddressError::UnknownHost(host.clone());
+
         let lookup = tokio::net::lookup_host((host.as_str(), port));
-        let result = tokio::time::timeout(LOOKUP_TIMEOUT, lookup).await;
-        let sockets = result.ok().and_then(Result::ok).ok_or_else(unknown_host)?;
-        let addresses: Vec<_> = sockets.map(from_socket_addr).take(MAX_DIAL_ADDRESSES).collect();
-        if addresses.is_empty() { Err(unknown_host()) } else { Ok(addresses) }
+        let addresses: Vec<_> = match tokio::time::timeout(LOOKUP_TIMEOUT, lookup).await {
+            Ok(Ok(sockets)) => sockets.map(from_socket_addr).take(MAX_DIAL_ADDRESSES).collect(),
+            _ => Vec::new(),
+        };
+        if addresses.is_empty() {
+            return Err(DialAddressError::UnknownHost(host.clone()));
+        }
+
+        Ok(addresses)
+    }
+}
+
+/// Splits off the port, which defaults to the lobby's. Returns `None` if the text is malformed.
+fn split_host_and_port(text: &str) -> Option<(&str, u16)> {
+    if let Some(rest) = text.strip_prefix('[') {
+        let (ip, suffix) = rest.split_once(']')?;
+        if suffix.is_empty() {
+            return Some((ip, DEFAULT_LOBBY_PORT));
+        }
+        return Some((ip, parse_port(suffix.strip_prefix(':')?)?));
+    }
+
+    match text.rsplit_once(':') {
+        // Without brackets, further colons mean a bare IPv6 address. The exception is an address
+        // with a zone, which may be followed by a port.
+        Some((host, port)) if !host.contains(':') || host.contains('%') => {
+            Some((host, parse_port(port)?))
+        }
+        _ => Some((text, DEFAULT_LOBBY_PORT)),
     }
 }
 
@@ -99,12 +123,11 @@ impl TypedAddress {
 /// `zones`.
 fn multiaddrs(ip: IpAddr, port: u16, zones: &[u32]) -> Vec<Multiaddr> {
     match ip {
-        IpAddr::V6(v6) if is_link_local(ip) => {
-            let in_zone =
-                |zone: &u32| from_socket_addr(SocketAddrV6::new(v6, port, 0, *zone).into());
-            zones.iter().map(in_zone).collect()
-        }
-        IpAddr::V4(_) | IpAddr::V6(_) => vec![tcp(ip, port)],
+        IpAddr::V6(v6) if is_link_local(ip) => zones
+            .iter()
+            .map(|zone| from_socket_addr(SocketAddrV6::new(v6, port, 0, *zone).into()))
+            .collect(),
+        _ => vec![tcp(ip, port)],
     }
 }
 
@@ -125,7 +148,7 @@ pub(super) fn from_socket_addr(socket: SocketAddr) -> Multiaddr {
             let zone = Protocol::Ip6zone(v6.scope_id().to_string().into());
             std::iter::once(zone).chain(without_zone.iter()).collect()
         }
-        SocketAddr::V4(_) | SocketAddr::V6(_) => without_zone,
+        _ => without_zone,
     }
 }
 
@@ -138,10 +161,15 @@ pub(super) fn zoned_socket_addr(address: &Multiaddr) -> Option<SocketAddr> {
 
 /// Replaces the TCP port of an address; `None` without a TCP port.
 pub(super) fn with_tcp_port(address: &Multiaddr, port: u16) -> Option<Multiaddr> {
-    tcp_port(address)?;
-    let replace_port =
-        |part| if matches!(part, Protocol::Tcp(_)) { Protocol::Tcp(port) } else { part };
-    Some(address.iter().map(replace_port).collect())
+    if !is_tcp(address) {
+        return None;
+    }
+
+    let parts = address.iter().map(|part| match part {
+        Protocol::Tcp(_) => Protocol::Tcp(port),
+        other => other,
+    });
+    Some(parts.collect())
 }
 
 /// Returns the IP address at the start of a multiaddress, after an optional zone.
@@ -186,6 +214,7 @@ pub(super) fn parse_all(texts: &[String]) -> Vec<Multiaddr> {
             }
         }
     }
+
     addresses
 }
 
@@ -202,17 +231,32 @@ pub(super) fn dialable_addresses(
     candidates: Vec<Multiaddr>,
     own_addresses: &[Multiaddr],
 ) -> Vec<Multiaddr> {
-    let may_be_local = candidates.iter().all(is_loopback)
-        || candidates.iter().any(|candidate| {
-            !is_loopback(candidate)
-                && own_addresses.iter().any(|address| ip_of(address) == ip_of(candidate))
-        });
-    let is_dialable = |address: &Multiaddr| {
-        (may_be_local || !is_loopback(address))
-            && !own_addresses.contains(address)
-            && (!ip_of(address).is_some_and(is_link_local) || zoned_socket_addr(address).is_some())
-    };
-    candidates.into_iter().filter(is_tcp).filter(is_dialable).take(MAX_DIAL_ADDRESSES).collect()
+    let may_be_local = may_be_on_this_machine(&candidates, own_addresses);
+
+    candidates
+        .into_iter()
+        .filter(is_tcp)
+        .filter(|address| may_be_local || !is_loopback(address))
+        .filter(|address| !own_addresses.contains(address))
+        .filter(|address| !has_link_local_ip(address) || zoned_socket_addr(address).is_some())
+        .take(MAX_DIAL_ADDRESSES)
+        .collect()
+}
+
+/// Returns `true` if a peer has only loopback addresses, or shares another IP with this node.
+fn may_be_on_this_machine(peer_addresses: &[Multiaddr], own_addresses: &[Multiaddr]) -> bool {
+    if peer_addresses.iter().all(is_loopback) {
+        return true;
+    }
+
+    peer_addresses
+        .iter()
+        .filter(|address| !is_loopback(address))
+        .any(|address| own_addresses.iter().any(|own| ip_of(own) == ip_of(address)))
+}
+
+fn has_link_local_ip(address: &Multiaddr) -> bool {
+    ip_of(address).is_some_and(is_link_local)
 }
 
 /// Selects the listening addresses to publish: [`MAX_LISTED_ADDRESSES`] at most.
@@ -224,12 +268,15 @@ pub(super) fn publishable_addresses(listening: &[Multiaddr], same_machine: bool)
     let (loopback, external): (Vec<_>, Vec<_>) =
         listening.iter().partition(|address| is_loopback(address));
     let (link_local, routable): (Vec<_>, Vec<_>) =
-        external.into_iter().partition(|address| ip_of(address).is_some_and(is_link_local));
-    let mut routable = if routable.is_empty() { link_local } else { routable };
-    routable.truncate(MAX_LISTED_ADDRESSES);
-    let includes_loopback = same_machine || routable.is_empty();
-    let loopback = loopback.into_iter().filter(|_| includes_loopback);
-    routable.into_iter().chain(loopback).map(ToString::to_string).collect()
+        external.into_iter().partition(|address| has_link_local_ip(address));
+
+    let mut published = if routable.is_empty() { link_local } else { routable };
+    published.truncate(MAX_LISTED_ADDRESSES);
+    if same_machine || published.is_empty() {
+        published.extend(loopback);
+    }
+
+    published.into_iter().map(ToString::to_string).collect()
 }
 
 #[cfg(test)]

@@ -1,4 +1,8 @@
 //! Address book shared by both networks; entries of members are kept on disk.
+//!
+//! A node has separate addresses in the *lobby* (the open network for discovery and joining) and in
+//! the *fabric* (the network of the members). The book remembers how it learned each address, so
+//! that a dial prefers addresses that have worked to addresses that were merely listed.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -48,7 +52,15 @@ pub(super) enum AddressOrigin {
 
 /// Addresses of a node in one network, by origin and then latest first.
 #[derive(Debug, Default)]
-struct NodeAddresses(Vec<(AddressOrigin, Multiaddr)>);
+struct NodeAddresses {
+    known: Vec<KnownAddress>,
+}
+
+#[derive(Debug)]
+struct KnownAddress {
+    origin: AddressOrigin,
+    address: Multiaddr,
+}
 
 impl NodeAddresses {
     /// Adds addresses in front of the older ones of the same origin, and drops the oldest beyond
@@ -60,31 +72,43 @@ impl NodeAddresses {
             MAX_KNOWN_ADDRESSES
         };
         addresses.retain(|address| {
-            !self.0.iter().any(|(known_origin, known_address)| {
-                *known_origin < origin && known_address == address
-            })
+            !self.known.iter().any(|known| known.origin < origin && known.address == *address)
         });
         addresses.truncate(limit);
-        self.0.retain(|(_, address)| !addresses.contains(address));
-        let index = self.0.partition_point(|(known_origin, _)| *known_origin < origin);
-        self.0.splice(index..index, addresses.into_iter().map(|address| (origin, address)));
-        let mut count = 0;
-        self.0.retain(|(known_origin, _)| {
-            count += usize::from(*known_origin == origin);
-            *known_origin != origin || count <= limit
-        });
+
+        // An address that is already known moves to its new position.
+        self.known.retain(|known| !addresses.contains(&known.address));
+        let start = self.known.partition_point(|known| known.origin < origin);
+        let added = addresses.into_iter().map(|address| KnownAddress { origin, address });
+        self.known.splice(start..start, added);
+
+        // The addresses of this origin now lie in `start..end`, with the oldest at the end.
+        let end = self.known.partition_point(|known| known.origin <= origin);
+        if end > start + limit {
+            self.known.drain(start + limit..end);
+        }
+    }
+
+    /// Returns the addresses to store on disk. Addresses with a zone are left out, because
+    /// interface indices may change with the next start.
+    fn to_stored(&self) -> Vec<String> {
+        self.known
+            .iter()
+            .filter(|known| address::zoned_socket_addr(&known.address).is_none())
+            .map(|known| known.address.to_string())
+            .collect()
     }
 
     fn all(&self) -> Vec<Multiaddr> {
-        self.0.iter().map(|(_, address)| address.clone()).collect()
+        self.known.iter().map(|known| known.address.clone()).collect()
     }
 
     /// Returns the addresses at which the node was reached or heard.
     fn proven(&self) -> impl Iterator<Item = &Multiaddr> {
-        self.0
+        self.known
             .iter()
-            .filter(|(origin, _)| *origin < AddressOrigin::Listed)
-            .map(|(_, address)| address)
+            .filter(|known| known.origin < AddressOrigin::Listed)
+            .map(|known| &known.address)
     }
 }
 
@@ -93,6 +117,7 @@ impl AddressBook {
     pub(super) fn new(stored_peers: &[PeerAddresses]) -> Self {
         let book = Self::default();
         book.set_members(stored_peers.iter().map(|peer| peer.node).collect());
+
         for PeerAddresses { node, lobby, fabric } in stored_peers {
             for (texts, network) in [(lobby, BookNetwork::Lobby), (fabric, BookNetwork::Fabric)] {
                 // The first stored address is the best one, and counts as reached.
@@ -102,12 +127,13 @@ impl AddressBook {
                 book.add(*node, network, AddressOrigin::Listed, further_addresses);
             }
         }
+
         book
     }
 
     /// Sets the members, whose entries outlast those of other nodes.
     pub(super) fn set_members(&self, members: BTreeSet<NodeId>) {
-        self.with(|state| state.members = members);
+        self.0.lock().members = members;
     }
 
     pub(super) fn add_lobby_addresses(
@@ -130,18 +156,16 @@ impl AddressBook {
 
     /// Removes a lobby address at which another node answered.
     pub(super) fn remove_lobby_address(&self, node: NodeId, address: &Multiaddr) {
-        self.with(|state| {
-            if let Some(entry) = state.entries.get_mut(&node) {
-                entry.lobby.0.retain(|(_, known_address)| known_address != address);
-            }
-        });
+        let mut state = self.0.lock();
+        if let Some(entry) = state.entries.get_mut(&node) {
+            entry.lobby.known.retain(|known| known.address != *address);
+        }
     }
 
     /// Returns the lobby addresses of a node, best first.
     pub(super) fn lobby(&self, node: NodeId) -> Vec<Multiaddr> {
-        self.with(|state| {
-            state.entries.get(&node).map(|entry| entry.lobby.all()).unwrap_or_default()
-        })
+        let state = self.0.lock();
+        state.entries.get(&node).map(|entry| entry.lobby.all()).unwrap_or_default()
     }
 
     /// Returns the fabric addresses of a member, best first: those at which it was reached, then
@@ -156,58 +180,50 @@ impl AddressBook {
         mut listed_addresses: Vec<Multiaddr>,
         attempt: usize,
     ) -> Vec<Multiaddr> {
-        self.with(|state| {
-            let empty_entry = BookEntry::default();
-            let BookEntry { lobby, fabric, .. } = state.entries.get(&node).unwrap_or(&empty_entry);
-            listed_addresses.extend(fabric.all());
-            remove_duplicates(&mut listed_addresses);
-            let fabric_port_for = |lobby: &Multiaddr| {
-                let same_family =
-                    listed_addresses.iter().filter(|at| is_ipv6(at) == is_ipv6(lobby));
-                same_family.chain(&listed_addresses).find_map(address::tcp_port)
-            };
-            let to_fabric_address = |lobby| address::with_tcp_port(lobby, fabric_port_for(lobby)?);
-            let mut addresses: Vec<_> = fabric.proven().cloned().collect();
-            addresses.extend(lobby.proven().filter_map(to_fabric_address));
-            if !listed_addresses.is_empty() {
-                // Each attempt advances by the number of addresses that a dial has left after the
-                // proven ones.
-                let offset = attempt * (MAX_DIAL_ADDRESSES - 2 * MAX_KNOWN_ADDRESSES)
-                    % listed_addresses.len();
-                listed_addresses.rotate_left(offset);
-            }
-            addresses.extend(listed_addresses);
-            remove_duplicates(&mut addresses);
-            addresses
-        })
+        let state = self.0.lock();
+        let empty_entry = BookEntry::default();
+        let BookEntry { lobby, fabric, .. } = state.entries.get(&node).unwrap_or(&empty_entry);
+        listed_addresses.extend(fabric.all());
+        remove_duplicates(&mut listed_addresses);
+
+        let mut addresses: Vec<_> = fabric.proven().cloned().collect();
+        for lobby_address in lobby.proven() {
+            addresses.extend(with_fabric_port(lobby_address, &listed_addresses));
+        }
+
+        if !listed_addresses.is_empty() {
+            // Each attempt advances by the number of addresses that a dial has left after the
+            // proven ones.
+            let step = MAX_DIAL_ADDRESSES - 2 * MAX_KNOWN_ADDRESSES;
+            let offset = (attempt * step) % listed_addresses.len();
+            listed_addresses.rotate_left(offset);
+        }
+
+        addresses.extend(listed_addresses);
+        remove_duplicates(&mut addresses);
+        addresses
     }
 
     /// Returns the members, with or without known addresses.
     pub(super) fn members(&self) -> BTreeSet<NodeId> {
-        self.with(|state| state.members.clone())
+        self.0.lock().members.clone()
     }
 
     /// Returns the known addresses of members, ordered by node id.
     pub(super) fn snapshot(&self) -> Vec<PeerAddresses> {
-        // Addresses with a zone are not stored, because interface indices may change with the next
-        // start.
-        let to_texts = |node_addresses: &NodeAddresses| {
-            let addresses = node_addresses.all();
-            let stable_addresses =
-                addresses.iter().filter(|address| address::zoned_socket_addr(address).is_none());
-            stable_addresses.map(ToString::to_string).collect()
-        };
-        self.with(|state| {
-            let members = state.members.iter();
-            let entries = members.filter_map(|node| Some((node, state.entries.get(node)?)));
-            entries
-                .map(|(node, entry)| PeerAddresses {
-                    node: *node,
-                    lobby: to_texts(&entry.lobby),
-                    fabric: to_texts(&entry.fabric),
-                })
-                .collect()
-        })
+        let state = self.0.lock();
+
+        let mut peers = Vec::new();
+        for node in &state.members {
+            let Some(entry) = state.entries.get(node) else { continue };
+            peers.push(PeerAddresses {
+                node: *node,
+                lobby: entry.lobby.to_stored(),
+                fabric: entry.fabric.to_stored(),
+            });
+        }
+
+        peers
     }
 
     fn add(
@@ -220,21 +236,19 @@ impl AddressBook {
         if addresses.is_empty() {
             return;
         }
-        self.with(|state| {
-            state.write_count += 1;
-            let entry = state.entries.entry(node).or_default();
-            entry.last_write = state.write_count;
-            let node_addresses = match network {
-                BookNetwork::Lobby => &mut entry.lobby,
-                BookNetwork::Fabric => &mut entry.fabric,
-            };
-            node_addresses.add(origin, addresses);
-            state.evict_oldest();
-        });
-    }
 
-    fn with<R>(&self, change: impl FnOnce(&mut BookState) -> R) -> R {
-        change(&mut self.0.lock())
+        let state = &mut *self.0.lock();
+        state.write_count += 1;
+        let entry = state.entries.entry(node).or_default();
+        entry.last_write = state.write_count;
+
+        let node_addresses = match network {
+            BookNetwork::Lobby => &mut entry.lobby,
+            BookNetwork::Fabric => &mut entry.fabric,
+        };
+        node_addresses.add(origin, addresses);
+
+        state.evict_oldest();
     }
 }
 
@@ -245,7 +259,15 @@ enum BookNetwork {
     Fabric,
 }
 
-/// Removes duplicate addresses.
+/// Derives a fabric address from a lobby address of the same node. The port is taken from the
+/// node's `fabric_addresses`, preferably from an address of the same family.
+fn with_fabric_port(lobby: &Multiaddr, fabric_addresses: &[Multiaddr]) -> Option<Multiaddr> {
+    let same_family = fabric_addresses.iter().filter(|fabric| is_ipv6(fabric) == is_ipv6(lobby));
+    let port = same_family.chain(fabric_addresses).find_map(address::tcp_port)?;
+    address::with_tcp_port(lobby, port)
+}
+
+/// Keeps only the first occurrence of each address.
 fn remove_duplicates(addresses: &mut Vec<Multiaddr>) {
     let mut seen = BTreeSet::new();
     addresses.retain(|address| seen.insert(address.to_vec()));

@@ -1,4 +1,5 @@
-//! Configuration of the networks.
+//! Configuration of a node's two networks: the *lobby*, which is open to the LAN for discovery and
+//! joining, and the *fabric*, which connects the members of the cluster.
 
 use std::{
     fmt,
@@ -87,6 +88,7 @@ impl NetConfig {
     }
 }
 
+// This is not derived, because the secret key must stay out of the logs.
 impl fmt::Debug for NetConfig {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("NetConfig")

@@ -1,4 +1,8 @@
-//! Connection limits by source address: a peer can invent peer ids, but not source addresses.
+//! Connection limits by source address.
+//!
+//! libp2p limits connections in total and per peer id, but a peer can invent any number of ids.
+//! Both networks therefore also count by IP address, so that one machine cannot lock the others
+//! out.
 
 use std::{
     collections::BTreeMap,
@@ -22,7 +26,9 @@ use super::{address, config::SourceScope, interfaces, limits::PENDING_PER_ADDRES
 #[derive(Debug)]
 pub(super) struct SourceLimits {
     scope: SourceScope,
+    /// Maximum number of established connections per address.
     established_limit: usize,
+    /// Incoming connections that are still in their handshake.
     pending: SourceCounts,
     established: SourceCounts,
 }
@@ -57,6 +63,7 @@ impl SourceLimits {
 }
 
 impl SourceCounts {
+    /// Counts a connection, or denies it if its address already has `limit` connections.
     fn add(
         &mut self,
         connection: ConnectionId,
@@ -68,6 +75,7 @@ impl SourceCounts {
         if count >= limit {
             return Err(ConnectionDenied::new(SourceLimitReached(ip)));
         }
+
         self.addresses.insert(ip, count + 1);
         self.connections.insert(connection, ip);
         Ok(())
@@ -95,10 +103,12 @@ impl NetworkBehaviour for SourceLimits {
         remote: &Multiaddr,
     ) -> Result<(), ConnectionDenied> {
         if self.scope == SourceScope::Local
-            && let Some(ip) = address::ip_of(remote).filter(|ip| !interfaces::is_local(*ip))
+            && let Some(ip) = address::ip_of(remote)
+            && !interfaces::is_local(ip)
         {
             return Err(ConnectionDenied::new(SourceNotLocal(ip)));
         }
+
         self.pending.add(connection, remote, PENDING_PER_ADDRESS)
     }
 

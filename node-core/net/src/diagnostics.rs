@@ -1,4 +1,8 @@
 //! Evidence of the networks for diagnosing why nodes do not find each other.
+//!
+//! [`Net::evidence`](super::Net::evidence) collects these observations on request: the state of
+//! each discovery source, whether multicast passes, and whether other nodes reach this node's
+//! ports. Drawing conclusions from them is left to the caller.
 
 use std::{io, net::IpAddr};
 

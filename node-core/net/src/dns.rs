@@ -23,8 +23,10 @@ use super::{address, config::DEFAULT_LOBBY_PORT, error::DialAddressError};
 
 /// Lookup interval of each name.
 pub(super) const INTERVAL: Duration = Duration::from_secs(30);
-/// Timeout of a DNS query, and number of retries.
-const QUERY_TIMEOUT_AND_RETRIES: (Duration, usize) = (Duration::from_secs(2), 1);
+/// Timeout of a DNS query.
+const QUERY_TIMEOUT: Duration = Duration::from_secs(2);
+/// Number of times that a failed query is repeated.
+const QUERY_RETRIES: usize = 1;
 /// Timeout of the system's resolver, which asks its servers in turn.
 const SYSTEM_TIMEOUT: Duration = Duration::from_secs(5);
 /// Maximum number of addresses per name.
@@ -75,16 +77,28 @@ impl DnsName {
                 (host, Some(port))
             }
         };
-        let is_valid_label = |label: &str| {
-            let is_label_char = |c: char| c.is_ascii_alphanumeric() || c == '-' || c == '_';
-            (1..=63).contains(&label.len()) && label.chars().all(is_label_char)
-        };
+
         let is_name = host.len() <= 253 && host.split('.').all(is_valid_label);
         if !is_name || host.parse::<IpAddr>().is_ok() {
             return Err(bad_name());
         }
+
         Ok(Self { text: trimmed.into(), host: host.to_owned(), port })
     }
+}
+
+/// Returns `true` if `label` may stand between two dots of a DNS name.
+fn is_valid_label(label: &str) -> bool {
+    (1..=63).contains(&label.len())
+        && label.chars().all(|c| c.is_ascii_alphanumeric() || c == '-' || c == '_')
+}
+
+/// Target of an SRV record. Targets sort by priority, the best first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct SrvTarget {
+    priority: u16,
+    host: String,
+    port: u16,
 }
 
 /// Looks up `names` every [`INTERVAL`], until the receiver is closed.
@@ -99,6 +113,7 @@ pub(super) async fn run(
             _ = tick.tick() => {}
             () = lookup_sender.closed() => return,
         }
+
         let lookups = names.iter().map(|name| resolve(name, &servers));
         let results = futures::future::join_all(lookups).await;
         for (name, result) in names.iter().zip(results) {
@@ -110,37 +125,46 @@ pub(super) async fn run(
     }
 }
 
+/// Returns the addresses of the nodes that `name` stands for.
 async fn resolve(name: &DnsName, servers: &[SocketAddr]) -> Result<Vec<Multiaddr>, DnsError> {
     if let Some(port) = name.port {
         return lookup_addresses(&name.host, port, servers).await;
     }
-    let resolver = build_resolver(servers);
-    let services = match &resolver {
-        Ok(resolver) => lookup_services(resolver, &name.host).await,
-        Err(error) => Err(error.clone()),
+
+    let services = match build_resolver(servers) {
+        Ok(resolver) => lookup_services(&resolver, &name.host).await,
+        Err(error) => Err(error),
     };
-    match services {
-        Ok(services) if !services.is_empty() => {
-            let mut all_addresses = Vec::new();
-            let mut failure = None;
-            for (host, port) in services {
-                match lookup_addresses(&host, port, servers).await {
-                    Ok(host_addresses) => all_addresses.extend(host_addresses),
-                    Err(error) => failure = Some(error),
-                }
-            }
-            all_addresses.truncate(MAX_ADDRESSES);
-            match failure {
-                Some(failure) if all_addresses.is_empty() => Err(failure),
-                Some(_) | None => Ok(all_addresses),
-            }
+    let srv_error = match services {
+        Ok(targets) if !targets.is_empty() => return resolve_targets(&targets, servers).await,
+        Ok(_) => None,
+        Err(error) => Some(error),
+    };
+
+    // The name itself is tried even after an error, because the system may resolve names that DNS
+    // does not know, for example from its hosts file.
+    let addresses = lookup_addresses(&name.host, DEFAULT_LOBBY_PORT, servers).await;
+    addresses.map_err(|error| srv_error.unwrap_or(error))
+}
+
+/// Returns the addresses of all `targets`. Fails only if none of them resolves.
+async fn resolve_targets(
+    targets: &[SrvTarget],
+    servers: &[SocketAddr],
+) -> Result<Vec<Multiaddr>, DnsError> {
+    let mut addresses = Vec::new();
+    let mut last_error = None;
+    for target in targets {
+        match lookup_addresses(&target.host, target.port, servers).await {
+            Ok(found) => addresses.extend(found),
+            Err(error) => last_error = Some(error),
         }
-        // The system may resolve names that DNS does not know, for example from its hosts file.
-        Ok(_) => lookup_addresses(&name.host, DEFAULT_LOBBY_PORT, servers).await,
-        Err(error) => match lookup_addresses(&name.host, DEFAULT_LOBBY_PORT, servers).await {
-            Ok(all_addresses) => Ok(all_addresses),
-            Err(_) => Err(error),
-        },
+    }
+    addresses.truncate(MAX_ADDRESSES);
+
+    match last_error {
+        Some(error) if addresses.is_empty() => Err(error),
+        _ => Ok(addresses),
     }
 }
 
@@ -149,51 +173,58 @@ async fn resolve(name: &DnsName, servers: &[SocketAddr]) -> Result<Vec<Multiaddr
 /// The configuration of the system is read at each call, because it changes when a laptop joins
 /// another network.
 fn build_resolver(servers: &[SocketAddr]) -> Result<TokioResolver, DnsError> {
-    let no_server = |error: NetError| DnsError::NoServer(error.to_string());
     let mut builder = if servers.is_empty() {
-        TokioResolver::builder_tokio().map_err(no_server)?
+        TokioResolver::builder_tokio().map_err(|error| DnsError::NoServer(error.to_string()))?
     } else {
-        let servers = servers.iter().map(|server| {
-            let connections = [ConnectionConfig::udp(), ConnectionConfig::tcp()];
-            let with_port = |mut connection: ConnectionConfig| {
-                connection.port = server.port();
-                connection
-            };
-            NameServerConfig::new(server.ip(), true, connections.map(with_port).into())
-        });
-        let config = ResolverConfig::from_name_servers(servers.collect());
+        let config = ResolverConfig::from_name_servers(servers.iter().map(name_server).collect());
         TokioResolver::builder_with_config(config, TokioRuntimeProvider::default())
     };
+
     let options: &mut ResolverOpts = builder.options_mut();
-    (options.timeout, options.attempts) = QUERY_TIMEOUT_AND_RETRIES;
+    options.timeout = QUERY_TIMEOUT;
+    options.attempts = QUERY_RETRIES;
     options.cache_size = 0;
-    builder.build().map_err(no_server)
+
+    builder.build().map_err(|error| DnsError::NoServer(error.to_string()))
+}
+
+/// Describes a DNS server that is asked over UDP and TCP.
+fn name_server(server: &SocketAddr) -> NameServerConfig {
+    let mut connections = [ConnectionConfig::udp(), ConnectionConfig::tcp()];
+    for connection in &mut connections {
+        connection.port = server.port();
+    }
+
+    NameServerConfig::new(server.ip(), true, connections.into())
 }
 
 /// Returns the targets of the SRV records, best priority first; empty without such records.
-async fn lookup_services(
-    resolver: &TokioResolver,
-    host: &str,
-) -> Result<Vec<(String, u16)>, DnsError> {
+async fn lookup_services(resolver: &TokioResolver, host: &str) -> Result<Vec<SrvTarget>, DnsError> {
     let lookup = match resolver.srv_lookup(format!("_covey._tcp.{host}.")).await {
         Ok(lookup) => lookup,
         Err(error) if error.is_no_records_found() => return Ok(Vec::new()),
         Err(error) => return Err(to_dns_error(&error)),
     };
+
     let mut services = Vec::new();
     for record in lookup.answers() {
         if let RData::SRV(srv) = &record.data {
-            services.push((srv.priority, srv.target.to_utf8(), srv.port));
+            services.push(SrvTarget {
+                priority: srv.priority,
+                host: srv.target.to_utf8(),
+                port: srv.port,
+            });
         }
     }
     services.sort();
     services.truncate(MAX_ADDRESSES);
+
     // A root target means that the service does not exist (RFC 2782, "Target").
-    let valid_target =
-        |(_, host, port): (u16, String, u16)| (host != "." && port != 0).then_some((host, port));
-    Ok(services.into_iter().filter_map(valid_target).collect())
+    services.retain(|target| target.host != "." && target.port != 0);
+    Ok(services)
 }
 
+/// Looks up the IP addresses of `host`, with the system's resolver if `servers` is empty.
 async fn lookup_addresses(
     host: &str,
     port: u16,
@@ -202,29 +233,32 @@ async fn lookup_addresses(
     let host = host.trim_end_matches('.');
     let unknown_name = || DnsError::Unknown(host.to_owned());
     let ips: Vec<IpAddr> = if servers.is_empty() {
-        let lookup = timeout(SYSTEM_TIMEOUT, tokio::net::lookup_host((host, port))).await;
-        // The system's resolver reports no usable cause, so any error counts as an unknown name.
-        let sockets = lookup.map_err(|_| DnsError::Silent)?.map_err(|_| unknown_name())?;
-        sockets.map(|at| at.ip()).collect()
+        match timeout(SYSTEM_TIMEOUT, tokio::net::lookup_host((host, port))).await {
+            Ok(Ok(sockets)) => sockets.map(|socket| socket.ip()).collect(),
+            // The system's resolver reports no usable cause.
+            Ok(Err(_)) => return Err(unknown_name()),
+            Err(_) => return Err(DnsError::Silent),
+        }
     } else {
         let lookup = build_resolver(servers)?.lookup_ip(format!("{host}.")).await;
-        let records = lookup.map_err(|error| match error.is_no_records_found() {
-            true => unknown_name(),
-            false => to_dns_error(&error),
-        })?;
-        records.iter().collect()
+        match lookup {
+            Ok(records) => records.iter().collect(),
+            Err(error) if error.is_no_records_found() => return Err(unknown_name()),
+            Err(error) => return Err(to_dns_error(&error)),
+        }
     };
+
     let mut multiaddrs: Vec<_> = ips.into_iter().map(|ip| address::tcp(ip, port)).collect();
     multiaddrs.sort();
     multiaddrs.dedup();
     multiaddrs.truncate(MAX_ADDRESSES);
+
     if multiaddrs.is_empty() { Err(unknown_name()) } else { Ok(multiaddrs) }
 }
 
 fn to_dns_error(error: &NetError) -> DnsError {
     match error {
-        NetError::Timeout | NetError::NoConnections => DnsError::Silent,
-        NetError::Io(_) => DnsError::Silent,
+        NetError::Timeout | NetError::NoConnections | NetError::Io(_) => DnsError::Silent,
         other => DnsError::Failed(other.to_string()),
     }
 }

@@ -72,10 +72,8 @@ impl DetectedDuplicate {
     /// Returns the duplicate identity if detected recently.
     pub(super) fn get(&self) -> Option<DuplicateIdentity> {
         let detection = self.0.lock();
-        detection
-            .as_ref()
-            .filter(|(_, at)| at.elapsed() < REPORT_TTL)
-            .map(|(duplicate, _)| duplicate.clone())
+        let (duplicate, detected_at) = detection.as_ref()?;
+        if detected_at.elapsed() < REPORT_TTL { Some(duplicate.clone()) } else { None }
     }
 
     fn set(&self, duplicate: DuplicateIdentity) {
@@ -93,12 +91,15 @@ pub(super) async fn run(
 ) {
     let Some(peer) = peer_of(node) else { return };
     let mut recent_queries: BTreeMap<SocketAddr, Instant> = BTreeMap::new();
+
     while let Some(DuplicateSighting { lobby }) = sightings.recv().await {
+        // Anyone on the LAN can forge a sighting, so the queries are rate-limited.
         recent_queries.retain(|_, at| at.elapsed() < QUERY_INTERVAL);
         if recent_queries.contains_key(&lobby) || recent_queries.len() >= MAX_QUERIED_ADDRESSES {
             continue;
         }
         recent_queries.insert(lobby, Instant::now());
+
         let Ok(Some(reply)) = timeout(QUERY_TIMEOUT, query_duplicate(peer, instance, lobby)).await
         else {
             continue;
@@ -107,11 +108,13 @@ pub(super) async fn run(
         if reply.instance == instance.number {
             continue;
         }
+
         let other_uptime = Duration::from_millis(reply.up_ms);
         let later = instance.yields_to(reply.instance, other_uptime);
         let duplicate = DuplicateIdentity { address: lobby.to_string(), up_ms: reply.up_ms, later };
         tracing::warn!(address = %lobby, later, "another machine runs with this identity");
         detected_duplicate.set(duplicate.clone());
+
         if later {
             // The other machine queries this one too, and needs the response before this node
             // stops.
@@ -134,6 +137,7 @@ async fn query_duplicate(
     let mut swarm = lobby::swarm(&key, SourceScope::Local).ok()?;
     let multiaddr = address::from_socket_addr(lobby);
     swarm.dial(DialOpts::peer_id(peer).addresses(vec![multiaddr]).build()).ok()?;
+
     loop {
         match swarm.select_next_some().await {
             SwarmEvent::ConnectionEstablished { .. } => {

@@ -76,7 +76,7 @@ pub enum DialAddressError {
     /// No response from the address.
     #[error("nothing answers there")]
     Unreachable,
-    /// Responding program is no Covey lobby of a supported version.
+    /// Responding program is not a Covey lobby of a supported version.
     #[error("what answers there is no Covey node")]
     NotCovey,
     /// Address belongs to this node.

@@ -1,4 +1,8 @@
-//! Events of the networks for the driver.
+//! Everything that the networks deliver to the rest of the node: events, frames and tunnels.
+//!
+//! Events are queued for the *driver*, the event loop around the node's state machine. *Frames*
+//! (messages of agents and of Raft) and *tunnels* (byte streams between two members) carry most of
+//! the traffic, so they go directly to a [`FrameSink`].
 
 use std::{
     io,
@@ -95,6 +99,7 @@ fn read_part(
     let length = buffer.remaining().min(MAX_READ_BYTES);
     let mut part = ReadBuf::new(buffer.initialize_unfilled_to(length));
     ready!(stream.poll_read(cx, &mut part))?;
+
     let bytes_read = part.filled().len();
     buffer.advance(bytes_read);
     Poll::Ready(Ok(()))

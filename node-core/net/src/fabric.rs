@@ -1,4 +1,8 @@
-//! Network of the members: a single task owns the swarm; separate tasks serve the lanes.
+//! The *fabric*: the network that connects the members of a cluster.
+//!
+//! A single task owns the libp2p swarm. It executes the commands of the `Net` handle, and reports
+//! connections and gossip to the *driver*, the node's event loop. Messages between two members do
+//! not pass through this task: they travel on *lanes*, long-lived streams with their own tasks.
 //!
 //! # Invariants
 //!
@@ -48,7 +52,7 @@ use super::{
     address_book::{AddressBook, AddressOrigin},
     diagnostics::{SourceKind, SourceReport, SourceState},
     event::{FabricTunnel, FrameSink, NetEvent},
-    lanes::{self, BrokenStream, SendQueues, StreamRequest},
+    lanes::{self, BrokenStream, Lane, SendQueues, StreamRequest},
     limits::TICK_INTERVAL,
     listen::Listeners,
     outbox::DriverOutbox,
@@ -105,6 +109,7 @@ pub(super) struct Fabric {
     book: AddressBook,
     outbox: DriverOutbox,
     members: ConnectedMembers,
+    /// Members whose connections are accepted (F1).
     allowed: BTreeSet<NodeId>,
     dials: Dials,
     providers: Providers,
@@ -151,6 +156,7 @@ impl Fabric {
                 () = self.outbox.drain() => {}
             }
         }
+
         self.members.forget_all();
     }
 
@@ -175,27 +181,30 @@ impl Fabric {
                 self.providers.provide(&mut self.swarm.behaviour_mut().routing, own_peer, content);
             }
             FabricCommand::FindProviders(content, provider_sender) => {
-                self.providers.search(
-                    &mut self.swarm.behaviour_mut().routing,
-                    content,
-                    provider_sender,
-                );
+                let routing = &mut self.swarm.behaviour_mut().routing;
+                self.providers.search(routing, content, provider_sender);
             }
-            // The requester may have given up.
-            FabricCommand::Report(reply) => drop(reply.send(self.report())),
+            FabricCommand::Report(reply) => {
+                // The requester may have given up.
+                let _ = reply.send(self.report());
+            }
+            // `run` handles this command.
             FabricCommand::Stop => {}
         }
     }
 
+    /// Replaces the allow list, and disconnects the nodes that are no longer on it.
     fn allow(&mut self, allowed: BTreeSet<NodeId>) {
         let allow_list = &mut self.swarm.behaviour_mut().allowed;
         for peer in allowed.difference(&self.allowed).filter_map(|node| peer_of(*node)) {
             allow_list.allow_peer(peer);
         }
+
         let removed_nodes: Vec<_> = self.allowed.difference(&allowed).copied().collect();
         for peer in removed_nodes.iter().filter_map(|node| peer_of(*node)) {
             allow_list.disallow_peer(peer);
         }
+
         self.book.set_members(allowed.clone());
         self.allowed = allowed;
         for node in removed_nodes {
@@ -207,6 +216,7 @@ impl Fabric {
     /// connection may take minutes to close.
     fn disconnect(&mut self, node: NodeId) {
         let Some((peer, was_reported)) = self.members.forget(node) else { return };
+
         if self.swarm.disconnect_peer_id(peer).is_err() {
             tracing::debug!(peer = ?node, "peer was already disconnected");
         }
@@ -215,6 +225,7 @@ impl Fabric {
         }
     }
 
+    /// Dials a member at `addresses` and at the addresses in the address book.
     fn dial(&mut self, node: NodeId, addresses: &[String]) {
         if self.dials.is_dial_throttled(node, Instant::now()) {
             return;
@@ -222,21 +233,26 @@ impl Fabric {
         let Some(peer) = peer_of(node) else {
             return self.dial_failed(node, DialFailure::Unreachable);
         };
+
         let attempt = self.dials.count_dial(node);
         let candidates = self.book.fabric(node, address::parse_all(addresses), attempt);
         if candidates.is_empty() {
+            // Other members may know an address. The dial continues in `on_lookup`.
             let query = self.swarm.behaviour_mut().routing.get_closest_peers(peer);
             self.dials.record_lookup(query, node);
             return;
         }
+
         self.dial_at(node, peer, candidates);
     }
 
+    /// Starts one dial, which tries all usable `candidates` in parallel.
     fn dial_at(&mut self, node: NodeId, peer: PeerId, candidates: Vec<Multiaddr>) {
         let addresses = address::dialable_addresses(candidates, &self.listening);
         if addresses.is_empty() {
             return self.dial_failed(node, DialFailure::Unreachable);
         }
+
         tracing::debug!(peer = ?node, ?addresses, "dialling a member");
         // The dial uses a new local port. From the listening port, a second connection to the same
         // address would have the same TCP endpoints as the first.
@@ -246,6 +262,7 @@ impl Fabric {
             .allocate_new_port()
             .build();
         let id = dial.connection_id();
+
         match self.swarm.dial(dial) {
             Ok(()) => self.dials.record_dial(id, PendingDial::new(node, addresses, Instant::now())),
             Err(error) => self.dial_failed(node, failure_of(&error)),
@@ -260,18 +277,7 @@ impl Fabric {
         match event {
             SwarmEvent::Behaviour(event) => self.on_behaviour(event),
             SwarmEvent::ConnectionEstablished { peer_id, connection_id, endpoint, .. } => {
-                let is_requested = self.dials.end_dial(connection_id).is_some();
-                let Some(node) = node_of(&peer_id) else { return };
-                if is_requested {
-                    let remote_address = address::without_peer(endpoint.get_remote_address());
-                    self.book.add_fabric_addresses(
-                        node,
-                        AddressOrigin::Reached,
-                        vec![remote_address],
-                    );
-                    self.dials.reset(node);
-                }
-                self.members.add_connection(node, peer_id, connection_id, is_requested);
+                self.on_established(peer_id, connection_id, endpoint.get_remote_address());
             }
             SwarmEvent::ConnectionClosed { connection_id, cause, .. } => {
                 let cause = cause.map(|cause| cause.to_string());
@@ -302,18 +308,35 @@ impl Fabric {
         }
     }
 
-    fn on_closed(&mut self, connection: ConnectionId, cause: Option<&str>) {
-        let Some(closure) = self.members.on_closed(connection) else { return };
-        tracing::debug!(peer = ?closure.node, ?cause, end = ?closure.end, "connection closed");
-        for (connection, lane) in closure.reopen {
-            let request = StreamRequest::Lane(lane);
-            self.swarm.behaviour_mut().lanes.open(closure.peer, connection, request);
+    fn on_established(&mut self, peer: PeerId, connection: ConnectionId, remote: &Multiaddr) {
+        let is_requested = self.dials.end_dial(connection).is_some();
+        let Some(node) = node_of(&peer) else { return };
+
+        // An incoming connection does not show at which port the member listens.
+        if is_requested {
+            let reached = vec![address::without_peer(remote)];
+            self.book.add_fabric_addresses(node, AddressOrigin::Reached, reached);
+            self.dials.reset(node);
         }
-        match closure.end {
-            MemberEnd::Disconnected => {
-                self.outbox.send(Input::Disconnected { peer: closure.node });
-            }
-            MemberEnd::Denied => self.dial_failed(closure.node, DialFailure::Denied),
+
+        self.members.add_connection(node, peer, connection, is_requested);
+    }
+
+    fn open_lane(&mut self, peer: PeerId, connection: ConnectionId, lane: Lane) {
+        self.swarm.behaviour_mut().lanes.open(peer, connection, StreamRequest::Lane(lane));
+    }
+
+    fn on_closed(&mut self, connection: ConnectionId, cause: Option<&str>) {
+        let Some(closed) = self.members.on_closed(connection) else { return };
+        tracing::debug!(peer = ?closed.node, ?cause, end = ?closed.end, "connection closed");
+
+        for (connection, lane) in closed.reopen {
+            self.open_lane(closed.peer, connection, lane);
+        }
+
+        match closed.end {
+            MemberEnd::Disconnected => self.outbox.send(Input::Disconnected { peer: closed.node }),
+            MemberEnd::Denied => self.dial_failed(closed.node, DialFailure::Denied),
             MemberEnd::Remains | MemberEnd::Unnoticed => {}
         }
     }
@@ -323,10 +346,11 @@ impl Fabric {
         let node = dial.node;
         let failure = failure_of(error);
         tracing::debug!(peer = ?node, ?failure, %error, "dial failed");
+
         let remaining = dial.remaining_addresses(error);
         match peer_of(node) {
             Some(peer) if !remaining.is_empty() => self.dial_at(node, peer, remaining),
-            Some(_) | None => self.dial_failed(node, failure),
+            _ => self.dial_failed(node, failure),
         }
     }
 
@@ -345,6 +369,8 @@ impl Fabric {
                     &propagation_source,
                     acceptance,
                 );
+
+                // Gossip is dropped if the driver is busy, because anti-entropy repairs the loss.
                 if let Some((from, publication)) = valid_publication {
                     self.outbox.offer(Input::Published { from, publication });
                 }
@@ -388,11 +414,13 @@ impl Fabric {
                 let Some(input) = self.members.on_stream_opened(connection, lane, stream) else {
                     return;
                 };
-                let new_member =
-                    if let Input::Connected { peer } = input { Some(peer) } else { None };
-                self.outbox.send(input);
-                if let Some(peer) = new_member {
+
+                if let Input::Connected { peer } = input {
+                    // The member is reported before any of its messages are read.
+                    self.outbox.send(input);
                     self.members.read_pending_streams(peer);
+                } else {
+                    self.outbox.send(input);
                 }
             }
             lanes::LaneEvent::Accepted { connection, lane, stream } => {
@@ -407,22 +435,26 @@ impl Fabric {
         }
     }
 
+    /// Records the addresses at which a connected member says that it listens.
     fn on_identified(&mut self, peer: PeerId, listening: &[Multiaddr]) {
         let Some(node) = node_of(&peer) else { return };
         let listening = listening.iter().map(address::without_peer).collect();
         let addresses = address::dialable_addresses(listening, &self.listening);
+
         for address in &addresses {
             self.swarm.behaviour_mut().routing.add_address(&peer, address.clone());
         }
         self.book.add_fabric_addresses(node, AddressOrigin::Listed, addresses);
     }
 
+    /// Continues a dial with the addresses that a lookup in the routing table has found.
     fn on_lookup(&mut self, query: kad::QueryId, result: kad::GetClosestPeersResult) {
         let Some(node) = self.dials.end_lookup(query) else { return };
         let peers = match result {
             Ok(response) => response.peers,
             Err(kad::GetClosestPeersError::Timeout { peers, .. }) => peers,
         };
+
         let peer = peer_of(node);
         match peers.into_iter().find(|entry| Some(entry.peer_id) == peer) {
             Some(entry) => {
@@ -433,11 +465,12 @@ impl Fabric {
         }
     }
 
+    /// Reopens broken lanes, and closes connections that a newer connection has replaced.
     fn on_tick(&mut self) {
         self.listeners.reclaim(&mut self.swarm, Instant::now());
-        for (peer, connection, lane) in self.members.reopen() {
-            let request = StreamRequest::Lane(lane);
-            self.swarm.behaviour_mut().lanes.open(peer, connection, request);
+
+        for idle in self.members.reopen() {
+            self.open_lane(idle.peer, idle.connection, idle.lane);
         }
 
         for member in self.members.pruned_by(self.node) {
@@ -455,15 +488,16 @@ impl Fabric {
         let buckets = self.swarm.behaviour_mut().routing.kbuckets();
         let entry_count = buckets.map(|bucket| bucket.num_entries()).sum::<usize>();
         let found = u32::try_from(entry_count).unwrap_or(u32::MAX);
-        let ms_ago = |at: Instant| at.elapsed().saturating_millis();
+
         let report = SourceReport {
             kind: SourceKind::Routing,
             target: String::new(),
             state: if found > 0 { SourceState::Found } else { SourceState::NoneFound },
-            tried_ms_ago: self.last_query.map(ms_ago),
+            tried_ms_ago: self.last_query.map(|at| at.elapsed().saturating_millis()),
             found,
             error: None,
         };
+
         (report, self.listening.iter().find_map(address::tcp_port))
     }
 

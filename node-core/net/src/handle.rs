@@ -1,4 +1,8 @@
-//! Handle through which the driver uses the networks.
+//! Handle through which the node's event loop (the *driver*) uses the networks.
+//!
+//! Most methods queue a command for the task of the *lobby* (discovery and joining) or of the
+//! *fabric* (traffic between members). Messages to a connected member bypass those tasks, and go
+//! straight into the member's send queue.
 
 use std::{collections::BTreeSet, sync::Arc, time::Instant};
 
@@ -112,13 +116,15 @@ impl Net {
         let permit = Arc::clone(&self.tunnels).acquire_owned().await.ok();
         let (reply, tunnel) = oneshot::channel();
         self.send_to_fabric(fabric::FabricCommand::OpenTunnel { to, permit, reply }).await;
-        Ok(Box::new(tunnel.await.ok().ok_or(SendError::NotConnected)?))
+
+        let tunnel = tunnel.await.map_err(|_| SendError::NotConnected)?;
+        Ok(Box::new(tunnel))
     }
 
-    /// Announces this node to the members as a holder of content. The announcement is dropped if the
-    /// queue is full.
+    /// Announces this node to the members as a holder of content. The announcement is dropped if
+    /// the queue is full.
     pub fn provide(&self, content: ContentId) {
-        drop(self.fabric.try_send(fabric::FabricCommand::Provide(content)));
+        let _ = self.fabric.try_send(fabric::FabricCommand::Provide(content));
     }
 
     /// Searches the nodes that announced themselves as holders of content; they arrive as they are
@@ -137,7 +143,7 @@ impl Net {
 
     /// Publishes to all members. The publication is dropped if the queue is full.
     pub fn publish(&self, publication: Publication) {
-        drop(self.fabric.try_send(fabric::FabricCommand::Publish(publication)));
+        let _ = self.fabric.try_send(fabric::FabricCommand::Publish(publication));
     }
 
     /// Replaces the allow list of the fabric and closes the connections of all other peers.
@@ -167,7 +173,7 @@ impl Net {
     /// Sends a request to a node in the lobby; the result is reported as
     /// [`LobbyAnswered`](covey_node_logic::Input::LobbyAnswered).
     pub async fn lobby_request(&self, ticket: Ticket, to: NodeId, request: LobbyRequest) {
-        self.send_to_lobby(lobby::LobbyCommand::Request(ticket, to, request)).await;
+        self.send_to_lobby(lobby::LobbyCommand::Request { ticket, to, request }).await;
     }
 
     /// Records lobby addresses listed for a node.
@@ -205,39 +211,51 @@ impl Net {
     /// Asks all nodes on the LAN to announce themselves, and each known node to dial this one; ends
     /// within about six seconds. After [`stop`](Self::stop) the networks contribute no evidence.
     pub async fn evidence(&self) -> Evidence {
-        let (peers_reply, peers_receiver) = oneshot::channel();
-        let (lobby_reply, lobby_receiver) = oneshot::channel();
-        let (fabric_reply, fabric_receiver) = oneshot::channel();
-        self.send_to_fabric(fabric::FabricCommand::Report(fabric_reply)).await;
-        let routing = fabric_receiver.await.ok();
-        let fabric_port = routing.as_ref().and_then(|(_, port)| *port);
+        let (reply, fabric_receiver) = oneshot::channel();
+        self.send_to_fabric(fabric::FabricCommand::Report(reply)).await;
+        let (routing_report, fabric_port) = match fabric_receiver.await {
+            Ok((report, port)) => (Some(report), port),
+            Err(_) => (None, None),
+        };
+
+        // The multicast check precedes the check of the peers, because only a response to it proves
+        // that a node currently announces itself.
         let started_at = Instant::now();
-        // The multicast check runs first, because only a response to it proves that a node
-        // currently announces itself.
         let multicast = match &self.evidence_sources.beacons {
             Some(beacons) => Some(beacons.check().await),
             None => None,
         };
-        let check =
-            lobby::LobbyCommand::Check(fabric_port.unwrap_or_default(), started_at, peers_reply);
+
+        let (reply, peers_receiver) = oneshot::channel();
+        let check = lobby::LobbyCommand::Check {
+            fabric_port: fabric_port.unwrap_or_default(),
+            started_at,
+            reply,
+        };
         self.send_to_lobby(check).await;
         let peers = peers_receiver.await;
-        self.send_to_lobby(lobby::LobbyCommand::Report(lobby_reply)).await;
+
+        let (reply, lobby_receiver) = oneshot::channel();
+        self.send_to_lobby(lobby::LobbyCommand::Report(reply)).await;
         let mut lobby = lobby_receiver.await.unwrap_or_default();
-        lobby.sources.extend(routing.map(|(report, _)| report));
+        lobby.sources.extend(routing_report);
         lobby.sources.sort_by(|a, b| (a.kind, &a.target).cmp(&(b.kind, &b.target)));
-        let port = |network, configured_port, bound_port| PortReport {
-            network,
-            configured_port,
-            bound_port,
-        };
+
         let (configured_lobby_port, configured_fabric_port) = self.evidence_sources.ports;
         Evidence {
             interfaces: interfaces::addresses().unwrap_or_default(),
             multicast,
             ports: vec![
-                port(Network::Lobby, configured_lobby_port, lobby.port),
-                port(Network::Fabric, configured_fabric_port, fabric_port),
+                PortReport {
+                    network: Network::Lobby,
+                    configured_port: configured_lobby_port,
+                    bound_port: lobby.port,
+                },
+                PortReport {
+                    network: Network::Fabric,
+                    configured_port: configured_fabric_port,
+                    bound_port: fabric_port,
+                },
             ],
             sources: lobby.sources,
             peers: peers.unwrap_or_default(),

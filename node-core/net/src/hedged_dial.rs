@@ -68,8 +68,11 @@ where
     ) -> Result<Self::Dial, TransportError<T::Error>> {
         let mut first = self.inner.dial(address.clone(), opts)?.boxed().fuse();
         let make = self.make;
+        // Attempts at the same address need different local ports.
         let opts = DialOpts { port_use: PortUse::New, ..opts };
-        Ok(async move {
+
+        let race = async move {
+            // There is no additional attempt until the first interval has passed.
             let mut hedge = Box::pin(futures::future::pending().boxed().fuse());
             loop {
                 futures::select_biased! {
@@ -83,8 +86,9 @@ where
                     }
                 }
             }
-        }
-        .boxed())
+        };
+
+        Ok(race.boxed())
     }
 
     fn poll(

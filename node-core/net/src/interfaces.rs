@@ -1,4 +1,8 @@
 //! Network interfaces and addresses of this machine.
+//!
+//! Discovery uses this module to find the links on which it can multicast, and the listeners use it
+//! to tell a peer on the local network from a peer on the internet. Nothing is cached, so a change
+//! of network takes effect at once.
 
 use std::{collections::BTreeSet, io, net::IpAddr};
 
@@ -38,8 +42,8 @@ pub(super) fn addresses() -> io::Result<Vec<InterfaceAddress>> {
 /// Returns the IPv4 addresses of this machine except loopback, including those of tunnels.
 #[must_use]
 pub fn ipv4_addresses() -> Vec<IpAddr> {
-    let addresses = addresses().unwrap_or_default().into_iter();
-    addresses.map(|address| address.ip).filter(IpAddr::is_ipv4).collect()
+    let addresses = addresses().unwrap_or_default();
+    addresses.iter().map(|address| address.ip).filter(IpAddr::is_ipv4).collect()
 }
 
 /// Returns the links usable for multicast.
@@ -51,8 +55,7 @@ pub(super) fn links() -> io::Result<Vec<MulticastLink>> {
     Ok(links_of(interfaces()?))
 }
 
-/// Lists the interfaces with each of their addresses, except link-local ones of IPv6 that are not
-/// needed.
+/// Lists the interfaces, with one entry per address. Unneeded link-local addresses are left out.
 fn interfaces() -> io::Result<Vec<Interface>> {
     Ok(without_unneeded_link_local(if_addrs::get_if_addrs()?))
 }
@@ -60,34 +63,45 @@ fn interfaces() -> io::Result<Vec<Interface>> {
 /// Removes the link-local IPv6 addresses, unless the machine has no other usable address. That
 /// happens with a direct cable between two computers, where no router assigns addresses.
 fn without_unneeded_link_local(mut interfaces: Vec<Interface>) -> Vec<Interface> {
-    let is_local = |interface: &Interface| is_link_local(interface.ip());
-    let needs_link_local =
-        !interfaces.iter().any(|interface| !is_local(interface) && is_usable(interface));
-    interfaces.retain(|interface| !is_local(interface) || needs_link_local && is_usable(interface));
+    let has_other_address =
+        interfaces.iter().any(|interface| !is_link_local(interface.ip()) && is_usable(interface));
+
+    if has_other_address {
+        interfaces.retain(|interface| !is_link_local(interface.ip()));
+    } else {
+        interfaces.retain(|interface| !is_link_local(interface.ip()) || is_usable(interface));
+    }
+
     interfaces
 }
 
-/// Returns `true` if `peer` is in the network of this machine's IPv4 address `own_ip`: neither behind
-/// a router, nor at the other end of a tunnel.
+/// Returns `true` if `peer` is in the network of this machine's IPv4 address `own_ip`: neither
+/// behind a router, nor at the other end of a tunnel.
 #[must_use]
 pub fn is_on_link(own_ip: IpAddr, peer: IpAddr) -> bool {
     interfaces().unwrap_or_default().iter().any(|interface| contains(interface, own_ip, peer))
 }
 
+/// Returns `true` if `interface` is a LAN interface with `own_ip`, and its subnet contains `peer`.
 fn contains(interface: &Interface, own_ip: IpAddr, peer: IpAddr) -> bool {
     let (IfAddr::V4(address), IpAddr::V4(peer)) = (&interface.addr, peer) else { return false };
-    let difference = address.ip.to_bits() ^ peer.to_bits();
-    own_ip == IpAddr::V4(address.ip)
-        && !interface.is_loopback()
-        && !interface.is_p2p()
-        && difference & address.netmask.to_bits() == 0
+    if own_ip != IpAddr::V4(address.ip) || interface.is_loopback() || interface.is_p2p() {
+        return false;
+    }
+
+    let netmask = address.netmask.to_bits();
+    (address.ip.to_bits() & netmask) == (peer.to_bits() & netmask)
 }
 
 /// Returns `true` if `peer` is a private address, or lies in a subnet of this machine.
 pub(super) fn is_local(peer: IpAddr) -> bool {
     let peer = peer.to_canonical();
-    let is_neighbour = |interface: &Interface| is_in_subnet(interface, peer);
-    is_private(peer) || if_addrs::get_if_addrs().unwrap_or_default().iter().any(is_neighbour)
+    if is_private(peer) {
+        return true;
+    }
+
+    let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
+    interfaces.iter().any(|interface| is_in_subnet(interface, peer))
 }
 
 /// Returns `true` for addresses that the internet does not route: loopback, link-local, private
@@ -102,7 +116,7 @@ fn is_private(ip: IpAddr) -> bool {
     }
 }
 
-/// Returns `true` if `peer` is in the subnet of an interface. An empty prefix is no subnet.
+/// Returns `true` if `peer` is in the subnet of an interface. A prefix of length 0 matches nothing.
 fn is_in_subnet(interface: &Interface, peer: IpAddr) -> bool {
     let (common_bits, prefix_len) = match (&interface.addr, peer) {
         (IfAddr::V4(own), IpAddr::V4(peer)) => {
@@ -113,6 +127,7 @@ fn is_in_subnet(interface: &Interface, peer: IpAddr) -> bool {
         }
         (IfAddr::V4(_), IpAddr::V6(_)) | (IfAddr::V6(_), IpAddr::V4(_)) => return false,
     };
+
     prefix_len > 0 && common_bits >= u32::from(prefix_len)
 }
 
@@ -126,15 +141,20 @@ fn links_of(interfaces: Vec<Interface>) -> Vec<MulticastLink> {
             index: interface.index.unwrap_or(0),
             interface: interface.name,
         };
-        let is_same_ipv6_link = |existing_link: &&mut MulticastLink| {
-            existing_link.index == link.index && existing_link.ip.is_ipv6() && link.ip.is_ipv6()
-        };
-        match links.iter_mut().find(is_same_ipv6_link) {
-            Some(existing_link) if is_link_local(existing_link.ip) => *existing_link = link,
+
+        if link.ip.is_ipv4() {
+            links.push(link);
+            continue;
+        }
+
+        // One IPv6 address per interface is enough, preferably one that is not link-local.
+        match links.iter_mut().find(|known| known.index == link.index && known.ip.is_ipv6()) {
+            Some(known) if is_link_local(known.ip) => *known = link,
             Some(_) => {}
             None => links.push(link),
         }
     }
+
     links.sort_by_key(|link| is_link_local(link.ip));
     links.truncate(MAX_LINKS);
     links
@@ -146,9 +166,11 @@ pub(super) fn zones() -> Vec<u32> {
 }
 
 fn zones_of(interfaces: &[Interface]) -> Vec<u32> {
-    let link_local =
-        interfaces.iter().filter(|interface| is_link_local(interface.ip()) && is_usable(interface));
-    let zones: BTreeSet<u32> = link_local.filter_map(|interface| interface.index).collect();
+    let zones: BTreeSet<u32> = interfaces
+        .iter()
+        .filter(|interface| is_link_local(interface.ip()) && is_usable(interface))
+        .filter_map(|interface| interface.index)
+        .collect();
     zones.into_iter().collect()
 }
 

@@ -1,5 +1,8 @@
 //! Long-lived streams between members: one per lane and direction.
 //!
+//! A *lane* is one kind of traffic. Each has its own queue and stream, so that a large transfer
+//! does not hold up a heartbeat.
+//!
 //! The side that opens a stream writes, and the peer reads. Both sides open a stream per lane on
 //! every connection at once, so that moving to a newer connection costs no round trip. Each message
 //! is prefixed by its length in four bytes, big-endian.
@@ -35,6 +38,9 @@ use covey_node_logic::message;
 use libp2p::StreamProtocol;
 
 use super::limits::{MAX_DETECT_MESSAGE, MAX_FRAME};
+
+/// Size of the length that precedes each message on a stream.
+const LENGTH_PREFIX_BYTES: usize = 4;
 
 /// Traffic class of a stream.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]

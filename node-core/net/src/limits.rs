@@ -1,4 +1,7 @@
 //! Capacities, intervals and timeouts of the networks, with their reasons.
+//!
+//! The *lobby* is open to anyone on the LAN, so its limits defend the node against abuse. The
+//! *fabric* connects only members; its limits bound the memory that a slow member can tie up.
 
 use std::time::Duration;
 

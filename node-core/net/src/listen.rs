@@ -1,4 +1,8 @@
 //! Listeners of the networks.
+//!
+//! Each network listens at one TCP port on all configured addresses. If its default port is taken,
+//! for example by another node on this machine, it uses a free port, and moves to the default port
+//! once that is released.
 
 use std::{
     io,
@@ -30,6 +34,7 @@ pub(super) struct Listeners {
     missing_port: Option<MissingPort>,
 }
 
+/// Port that the network should listen at, but that another program holds.
 #[derive(Debug)]
 struct MissingPort {
     port: u16,
@@ -56,6 +61,7 @@ impl Listeners {
         if configured_port == 0 {
             return Self::bind_all(swarm, network, ips, any_port, None);
         }
+
         match check_free(network, &ips, configured_port) {
             Ok(()) => Self::bind_all(swarm, network, ips, |_| configured_port, None),
             Err(error) if configured_port == default_port && is_port_unavailable(&error) => {
@@ -66,6 +72,8 @@ impl Listeners {
         }
     }
 
+    /// Listens on all `ips` at the port that `choose_port` returns. `missing_port` is the port to
+    /// move to once it is free.
     fn bind_all<B: NetworkBehaviour>(
         swarm: &mut Swarm<B>,
         network: Network,
@@ -74,6 +82,7 @@ impl Listeners {
         missing_port: Option<u16>,
     ) -> Result<Self, NetError> {
         let ids = listen(swarm, network, &ips, choose_port(&ips))?;
+
         let next_check = Instant::now() + PORT_POLL_INTERVAL;
         let missing_port =
             missing_port.map(|port| MissingPort { port, next_check, is_free: false });
@@ -88,11 +97,14 @@ impl Listeners {
         if now < *next_check {
             return;
         }
+
         *next_check = now + PORT_POLL_INTERVAL;
-        let was_free = std::mem::replace(is_free, check_free(*network, ips, *port).is_ok());
+        let was_free = *is_free;
+        *is_free = check_free(*network, ips, *port).is_ok();
         if !(was_free && *is_free) {
             return;
         }
+
         match listen(swarm, *network, ips, *port) {
             Ok(new_ids) => {
                 tracing::info!(%network, port, "configured port is free again");
@@ -109,11 +121,13 @@ impl Listeners {
 /// Removes `0.0.0.0` or `::` if the machine lacks that address family, unless no address would
 /// remain.
 fn supported_ips(ips: &[IpAddr]) -> Vec<IpAddr> {
-    let is_supported = |ip: &&IpAddr| !ip.is_unspecified() || TcpListener::bind((**ip, 0)).is_ok();
-    let usable_ips: Vec<_> = ips.iter().filter(is_supported).copied().collect();
+    let mut usable_ips = ips.to_vec();
+    usable_ips.retain(|ip| !ip.is_unspecified() || TcpListener::bind((*ip, 0)).is_ok());
+
     if usable_ips.is_empty() { ips.to_vec() } else { usable_ips }
 }
 
+/// Listens at `port` on all `ips`, or on none of them if one fails.
 fn listen<B: NetworkBehaviour>(
     swarm: &mut Swarm<B>,
     network: Network,
@@ -136,6 +150,7 @@ fn listen<B: NetworkBehaviour>(
             }
         }
     }
+
     Ok(ids)
 }
 
@@ -146,12 +161,19 @@ fn any_port(ips: &[IpAddr]) -> u16 {
     if other_ips.is_empty() {
         return 0;
     }
-    let candidate =
-        || TcpListener::bind((*first_ip, 0)).and_then(|listener| listener.local_addr()).ok();
-    let mut candidates =
-        (0..BIND_ATTEMPTS).filter_map(|_| candidate()).map(|address| address.port());
-    let is_free = |port: &u16| other_ips.iter().all(|ip| TcpListener::bind((*ip, *port)).is_ok());
-    candidates.find(is_free).unwrap_or(0)
+
+    for _ in 0..BIND_ATTEMPTS {
+        // The system picks a port on the first address. That socket is closed at once.
+        let picked = TcpListener::bind((*first_ip, 0)).and_then(|listener| listener.local_addr());
+        let Ok(address) = picked else { continue };
+
+        let port = address.port();
+        if other_ips.iter().all(|ip| TcpListener::bind((*ip, port)).is_ok()) {
+            return port;
+        }
+    }
+
+    0
 }
 
 /// Checks that a port is free on all `ips`.
@@ -168,14 +190,17 @@ fn check_free(network: Network, ips: &[IpAddr], port: u16) -> Result<(), NetErro
             });
         }
     }
+
     Ok(())
 }
 
 /// Returns `true` if another port may work: the port is taken, or reserved, as on Windows.
 fn is_port_unavailable(error: &NetError) -> bool {
-    let is_denied = |source: &io::Error| source.kind() == io::ErrorKind::PermissionDenied;
-    matches!(error, NetError::PortTaken { .. })
-        || matches!(error, NetError::Listen { source, .. } if is_denied(source))
+    match error {
+        NetError::PortTaken { .. } => true,
+        NetError::Listen { source, .. } => source.kind() == io::ErrorKind::PermissionDenied,
+        NetError::Setup { .. } => false,
+    }
 }
 
 #[cfg(test)]

@@ -1,7 +1,8 @@
-//! Network open to every peer on the LAN, and discovery of other nodes.
+//! The *lobby*: the network in which nodes discover each other and ask to join a cluster.
 //!
-//! The lobby exchanges requests and responses of at most 16 KiB. Discovered nodes are reported to
-//! the driver; the node decides how to react.
+//! It is open to every peer on the LAN, and exchanges requests and responses of at most 16 KiB. A
+//! single task owns its libp2p swarm, and reports requests and discovered nodes to the *driver*,
+//! the node's event loop. The node decides how to react.
 //!
 //! By default, connections from the internet are closed before the handshake.
 //!
@@ -23,6 +24,7 @@ mod targets;
 
 pub(super) use behaviour::{LobbyBehaviour, LobbyBehaviourEvent, swarm};
 pub(super) use checks::{CheckQuestion, CheckReply};
+pub(super) use discovery::Search;
 
 use std::{net::SocketAddr, time::Instant};
 
@@ -66,15 +68,24 @@ use super::{
 #[derive(Debug)]
 pub(super) enum LobbyCommand {
     /// Sends a request to a node.
-    Request(Ticket, NodeId, LobbyRequest),
+    Request {
+        ticket: Ticket,
+        to: NodeId,
+        request: LobbyRequest,
+    },
     /// Records lobby addresses listed for a node.
     Located(NodeId, Vec<String>),
     /// Answers a request.
     Answer(Ticket, LobbyAnswer),
     /// Sets the description of this node that is sent to addresses typed by a person.
     SetHello(Hello),
-    /// Checks all known nodes; carries the port of the fabric and the start of the check.
-    Check(u16, Instant, oneshot::Sender<Vec<PeerCheck>>),
+    /// Checks the paths to and from all known nodes.
+    Check {
+        fabric_port: u16,
+        /// Start of the multicast check that preceded this command.
+        started_at: Instant,
+        reply: oneshot::Sender<Vec<PeerCheck>>,
+    },
     /// Reports the state of discovery.
     Report(oneshot::Sender<LobbyReport>),
     /// Processes a sighting of a duplicate identity.
@@ -119,8 +130,6 @@ pub(super) struct LobbyParts {
     pub(super) beacons: Beacons,
 }
 
-pub(super) use discovery::Search;
-
 /// Task of the lobby.
 pub(super) struct Lobby {
     swarm: Swarm<LobbyBehaviour>,
@@ -151,6 +160,7 @@ impl Lobby {
         let mut search = parts.search;
         let (dials, resolved) = DialAttempts::new(search.targets(now));
         let (checks, probe_results) = PeerChecks::new(parts.instance);
+
         Self {
             swarm: parts.swarm,
             listeners: parts.listeners,
@@ -191,11 +201,7 @@ impl Lobby {
                     self.dial_due_targets();
                 }
                 Some(resolved) = self.resolved.recv() => self.on_resolved(resolved),
-                Some(result) = self.neighbours.recv() => {
-                    let (instances, error) = result.map_or_else(|e| (Vec::new(), Some(e)), |list| (list, None));
-                    self.dials.targets.set_neighbours(instances, Instant::now());
-                    self.search.same_machine_error = error;
-                }
+                Some(listing) = self.neighbours.recv() => self.on_neighbours(listing),
                 () = self.beacons.wait_for_beacon() => self.report_nearby(),
                 () = tick.tick() => self.on_tick(),
                 () = self.outbox.drain() => {}
@@ -203,28 +209,39 @@ impl Lobby {
         }
     }
 
+    /// Handles a new listing of the other instances on this machine.
+    fn on_neighbours(&mut self, listing: same_machine::LocalInstances) {
+        let (instances, error) = match listing {
+            Ok(instances) => (instances, None),
+            Err(error) => (Vec::new(), Some(error)),
+        };
+
+        self.dials.targets.set_neighbours(instances, Instant::now());
+        self.search.same_machine_error = error;
+    }
+
     fn on_command(&mut self, command: LobbyCommand) {
         match command {
-            LobbyCommand::Request(ticket, to, request) => self.request(ticket, to, &request),
+            LobbyCommand::Request { ticket, to, request } => self.request(ticket, to, &request),
             LobbyCommand::Located(node, addresses) => {
-                self.book.add_lobby_addresses(
-                    node,
-                    AddressOrigin::Listed,
-                    address::parse_all(&addresses),
-                );
+                let addresses = address::parse_all(&addresses);
+                self.book.add_lobby_addresses(node, AddressOrigin::Listed, addresses);
             }
             LobbyCommand::Answer(ticket, answer) => self.answer(ticket, &answer),
             LobbyCommand::SetHello(hello) => self.dials.hello = Some(hello),
-            LobbyCommand::Check(fabric_port, started_at, reply) => {
+            LobbyCommand::Check { fabric_port, started_at, reply } => {
                 self.check_peers(fabric_port, started_at, reply);
             }
             #[cfg(test)]
             LobbyCommand::Suspect(lobby) => {
-                let _full = self.sightings.try_send(DuplicateSighting { lobby });
+                let _ = self.sightings.try_send(DuplicateSighting { lobby });
             }
-            // The requester may have given up.
-            LobbyCommand::Report(reply) => drop(reply.send(self.report())),
+            LobbyCommand::Report(reply) => {
+                // The requester may have given up.
+                let _ = reply.send(self.report());
+            }
             LobbyCommand::Dial(addresses, reply) => self.dial_for_user(&addresses, reply),
+            // `run` handles this command.
             LobbyCommand::Stop => {}
         }
     }
@@ -241,13 +258,15 @@ impl Lobby {
                 self.requests.on_closed(connection_id);
             }
             SwarmEvent::OutgoingConnectionError { connection_id, peer_id, error } => {
-                if let (Some(peer), DialError::WrongPeerId { address, .. }) = (peer_id, &error)
+                if let DialError::WrongPeerId { address, .. } = &error
+                    && let Some(peer) = peer_id
                     && let Some(node) = node_of(&peer)
                 {
                     // Another node has this address now. Its response ends the attempts at all
                     // other addresses, so the address must not be dialled again.
                     self.book.remove_lobby_address(node, &address::without_peer(address));
                 }
+
                 self.checks.record_failed_dial(connection_id, &error);
                 self.on_dial_failed(connection_id, &error);
             }
@@ -257,6 +276,8 @@ impl Lobby {
                     %error,
                     "incoming lobby connection failed"
                 );
+
+                // A peer with this node's key may be a copy of this node on another machine.
                 if matches!(error, ListenError::LocalPeerId { .. }) {
                     self.report_duplicate_identity(&send_back_addr);
                 }
@@ -306,10 +327,18 @@ impl Lobby {
         }
     }
 
+    /// Passes the lobby's addresses to multicast, to this machine's instances and to the driver.
     fn publish_listen_addresses(&mut self) {
-        let to_socket_addr =
-            |address| Some(SocketAddr::new(address::ip_of(address)?, address::tcp_port(address)?));
-        self.beacons.set_listening(self.listening.iter().filter_map(to_socket_addr).collect());
+        let mut sockets = Vec::new();
+        for listening in &self.listening {
+            if let Some(ip) = address::ip_of(listening)
+                && let Some(port) = address::tcp_port(listening)
+            {
+                sockets.push(SocketAddr::new(ip, port));
+            }
+        }
+        self.beacons.set_listening(sockets);
+
         let addresses = address::publishable_addresses(&self.listening, true);
         if let Some(sender) = &self.published_addresses {
             sender.send_replace(addresses.clone());

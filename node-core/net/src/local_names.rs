@@ -32,6 +32,7 @@ pub(super) async fn announce(agent: &Name, port: u16) {
             }
             Err(error) => tracing::warn!(%agent, %error, "name of an agent is not announced"),
         }
+
         sleep(RETRY_INTERVAL).await;
     }
 }
@@ -42,13 +43,16 @@ impl Responder {
         let events = daemon.monitor()?;
         let host = format!("{agent}.local.");
         let responder = Self { daemon, events, host };
+
         // Agents are served at the IPv4 addresses of the network.
         responder.daemon.disable_interface(vec![IfKind::IPv6, IfKind::LoopbackV4])?;
+
         let name = agent.as_str();
         let properties = &[("path", "/")][..];
         let kind = if port == Port::LAN { WEB_SERVICE } else { TCP_SERVICE };
         let service = ServiceInfo::new(kind, name, &responder.host, (), port, properties)?;
         responder.daemon.register(service.enable_addr_auto())?;
+
         Ok(responder)
     }
 
@@ -59,12 +63,15 @@ impl Responder {
                 return;
             }
         }
+
+        // The daemon has stopped, so it will never report a conflict.
         pending::<()>().await;
     }
 }
 
 impl Drop for Responder {
     fn drop(&mut self) {
-        let _already_stopped = self.daemon.shutdown();
+        // The daemon may have stopped already.
+        let _ = self.daemon.shutdown();
     }
 }

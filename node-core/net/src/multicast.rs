@@ -117,6 +117,7 @@ impl Beacons {
             let deadline = Instant::now() + RESPONSE_TIMEOUT;
             self.with(|state| state.schedule_queries(Instant::now()));
             self.0.wake.notify_one();
+
             while Instant::now() < deadline && !self.with(|state| state.all_answered(started_at)) {
                 tokio::time::sleep(CHECK_POLL_INTERVAL).await;
             }
@@ -124,6 +125,7 @@ impl Beacons {
                 break;
             }
         }
+
         self.with(|state| state.checks(started_at))
     }
 
@@ -151,29 +153,28 @@ pub(super) async fn run(
     let (beacon_sender, mut beacon_receiver) = mpsc::channel(RECEIVE_CAPACITY);
     let mut listeners = BTreeMap::new();
     let mut next_poll = Instant::now();
+
     loop {
         let now = Instant::now();
         if now >= next_poll {
             next_poll = now + INTERFACE_POLL_INTERVAL;
             update_listeners(&beacons, &mut listeners, &beacon_sender);
         }
-        for (link, port, is_query) in beacons.with(|state| state.take_due_beacons(now)) {
-            let beacon = Beacon { node, instance, port, index: link.index, is_query };
-            let result = socket::send(&link, &beacon.encode());
-            beacons.with(|state| {
-                state.record_send_result(&link, result.err().map(|error| error.to_string()));
-            });
-        }
-        let wake_at = beacons
-            .with(|state| state.next_due())
-            .map_or(next_poll, |wake_at| wake_at.min(next_poll));
+        send_due_beacons(&beacons, node, instance, now);
+
+        let wake_at = match beacons.with(|state| state.next_due()) {
+            Some(next_beacon) => next_beacon.min(next_poll),
+            None => next_poll,
+        };
         tokio::select! {
             () = tokio::time::sleep_until(wake_at.into()) => {}
             // The addresses may have changed.
             () = beacons.0.wake.notified() => next_poll = now,
             Some(ReceivedBeacon { link, beacon, from: mut lobby }) = beacon_receiver.recv() => {
+                // The sender's lobby is at the datagram's source address and the announced port.
                 lobby.set_port(beacon.port);
                 let from = lobby.ip();
+
                 match beacons.with(|state| state.on_beacon(node, instance, &link, &beacon, from)) {
                     BeaconMeaning::Nothing => {}
                     BeaconMeaning::Node => {
@@ -183,11 +184,20 @@ pub(super) async fn run(
                     }
                     BeaconMeaning::Duplicate => {
                         // If the queue is full, it already holds a sighting of the duplicate.
-                        let _full = sightings.try_send(DuplicateSighting { lobby });
+                        let _ = sightings.try_send(DuplicateSighting { lobby });
                     }
                 }
             }
         }
+    }
+}
+
+/// Sends a beacon on each link on which one is due, and records the results for the diagnosis.
+fn send_due_beacons(beacons: &Beacons, node: NodeId, instance: u64, now: Instant) {
+    for (link, port, is_query) in beacons.with(|state| state.take_due_beacons(now)) {
+        let beacon = Beacon { node, instance, port, index: link.index, is_query };
+        let error = socket::send(&link, &beacon.encode()).err().map(|error| error.to_string());
+        beacons.with(|state| state.record_send_result(&link, error));
     }
 }
 
@@ -201,12 +211,16 @@ fn update_listeners(
         tracing::debug!(%error, "interfaces cannot be listed");
         Vec::new()
     });
+
+    // A task that has finished has lost its socket, which is reopened below.
     listeners.retain(|link, task| links.contains(link) && !task.is_finished());
     beacons.with(|state| state.set_links(&links, Instant::now()));
+
     for link in links {
         if listeners.contains_key(&link) {
             continue;
         }
+
         let receive_error = match socket::open(&link) {
             Ok(socket) => {
                 let task_handle =

@@ -1,4 +1,7 @@
 //! Local networks of this machine, each with the hardware address of its router.
+//!
+//! A portable computer uses them to tell its home networks from foreign ones. The address range
+//! alone would not do, because many networks use the same private range.
 
 use std::{fs, net::Ipv4Addr};
 
@@ -7,7 +10,7 @@ use if_addrs::{IfAddr, Interface};
 
 use super::{
     interfaces::is_usable,
-    uplink::{GUEST_BRIDGES, default_gateway},
+    uplink::{default_gateway, is_guest_bridge, parse_mac},
 };
 
 /// Returns the networks with a default gateway. If there are none, returns all networks except
@@ -18,31 +21,34 @@ use super::{
 /// on Linux.
 #[must_use]
 pub fn local_networks() -> Vec<NetworkId> {
-    let read_table = |path| fs::read_to_string(path).unwrap_or_default();
     let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
-    networks_of(&interfaces, &read_table("/proc/net/route"), &read_table("/proc/net/arp"))
+    let routes = fs::read_to_string("/proc/net/route").unwrap_or_default();
+    let neighbours = fs::read_to_string("/proc/net/arp").unwrap_or_default();
+
+    networks_of(&interfaces, &routes, &neighbours)
 }
 
+/// Derives the networks from the interfaces and the text of the routing and ARP tables.
 fn networks_of(interfaces: &[Interface], routes: &str, neighbours: &str) -> Vec<NetworkId> {
+    let mut has_gateway = false;
     let mut routed_networks = Vec::new();
     let mut unrouted_networks = Vec::new();
+
     for interface in interfaces.iter().filter(|interface| is_usable(interface)) {
         let IfAddr::V4(address) = &interface.addr else { continue };
-        let network = |router| NetworkId::new(address.ip, address.prefixlen, router);
         let name = interface.name.as_str();
-        let is_bridge = GUEST_BRIDGES.iter().any(|prefix| name.starts_with(prefix));
+
         if let Some(gateway) = default_gateway(routes, |route_interface| route_interface == name) {
-            routed_networks
-                .push(last_mac_of(neighbours, name, gateway).map(|mac| network(Some(mac))));
-        } else if !address.ip.is_link_local() && !is_bridge {
-            unrouted_networks.push(network(None));
+            has_gateway = true;
+            if let Some(mac) = last_mac_of(neighbours, name, gateway) {
+                routed_networks.push(NetworkId::new(address.ip, address.prefixlen, Some(mac)));
+            }
+        } else if !address.ip.is_link_local() && !is_guest_bridge(name) {
+            unrouted_networks.push(NetworkId::new(address.ip, address.prefixlen, None));
         }
     }
-    let mut networks = if routed_networks.is_empty() {
-        unrouted_networks
-    } else {
-        routed_networks.into_iter().flatten().collect()
-    };
+
+    let mut networks = if has_gateway { routed_networks } else { unrouted_networks };
     networks.sort();
     networks.dedup();
     networks
@@ -53,15 +59,22 @@ fn networks_of(interfaces: &[Interface], routes: &str, neighbours: &str) -> Vec<
 /// Unconfirmed entries count too: the entry of a router keeps its address while the router
 /// restarts, and the system drops all entries when the link goes down.
 fn last_mac_of(neighbours: &str, interface: &str, ip: Ipv4Addr) -> Option<[u8; 6]> {
-    neighbours.lines().find_map(|line| {
-        let [address, _, _, hardware, _, name] = *line.split_whitespace().collect::<Vec<_>>()
-        else {
-            return None;
-        };
-        let bytes = hardware.split(':').map(|byte| u8::from_str_radix(byte, 16).ok());
-        let hardware: [u8; 6] = bytes.collect::<Option<Vec<_>>>()?.try_into().ok()?;
-        (name == interface && address.parse() == Ok(ip) && hardware != [0; 6]).then_some(hardware)
-    })
+    for line in neighbours.lines() {
+        let fields: Vec<&str> = line.split_whitespace().collect();
+        let &[address, _, _, hardware, _, name] = fields.as_slice() else { continue };
+        if name != interface || address.parse() != Ok(ip) {
+            continue;
+        }
+
+        // An entry that was never resolved has an address of zeros.
+        if let Some(mac) = parse_mac(hardware)
+            && mac != [0; 6]
+        {
+            return Some(mac);
+        }
+    }
+
+    None
 }
 
 #[cfg(test)]

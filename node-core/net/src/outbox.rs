@@ -1,4 +1,7 @@
 //! Queue of events from a network to the driver: a network never waits for the driver.
+//!
+//! The *driver* is the event loop that feeds inputs to the node's state machine. While its channel
+//! is full, an input is either kept in a backlog (`send`) or dropped (`offer`).
 
 use std::collections::VecDeque;
 
@@ -24,10 +27,12 @@ impl DriverOutbox {
 
     /// Sends an input at once, or as soon as the driver has room.
     pub(super) fn send(&mut self, input: Input) {
+        // The input must not overtake the events that are waiting.
         if !self.backlog.is_empty() {
             self.backlog.push_back(Ok(input));
             return;
         }
+
         if let Err(mpsc::error::TrySendError::Full(event)) = self.driver.try_send(Ok(input)) {
             self.backlog.push_back(event);
         }
@@ -44,7 +49,9 @@ impl DriverOutbox {
             if self.backlog.is_empty() {
                 std::future::pending::<()>().await;
             }
+
             let Ok(permit) = self.driver.reserve().await else {
+                // The driver has ended, so nobody will read the backlog.
                 self.backlog.clear();
                 continue;
             };

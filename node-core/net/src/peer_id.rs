@@ -15,8 +15,10 @@ pub(super) fn node_of(peer: &PeerId) -> Option<NodeId> {
     if hash.code() != IDENTITY {
         return None;
     }
+
     let key = PublicKey::try_decode_protobuf(hash.digest()).ok()?;
-    key.try_into_ed25519().ok().map(|key| NodeId(key.to_bytes()))
+    let key = key.try_into_ed25519().ok()?;
+    Some(NodeId(key.to_bytes()))
 }
 
 /// Returns the peer id of `node`; `None` if the node id is no valid key.

@@ -1,4 +1,7 @@
 //! Rate limit of lobby requests: a burst, then a rate per second.
+//!
+//! The lobby answers any peer on the LAN, member or not. Token buckets keep one peer, or many
+//! together, from flooding the node with requests.
 
 use std::{
     collections::BTreeMap,
@@ -29,19 +32,21 @@ impl RequestRates {
 
     /// Takes a token for a request from `address`; returns `false` beyond the rates.
     pub(super) fn take(&mut self, address: IpAddr, now: Instant) -> bool {
-        let elapsed = now.saturating_duration_since(self.start);
-        let now = elapsed.saturating_nanos();
-        if self.addresses.len() >= MAX_RATE_LIMITED_ADDRESSES
-            && !self.addresses.contains_key(&address)
-        {
-            self.addresses.retain(|_, bucket| !bucket.is_full(now));
+        let now_nanos = now.saturating_duration_since(self.start).saturating_nanos();
+
+        let is_new_address = !self.addresses.contains_key(&address);
+        if is_new_address && self.addresses.len() >= MAX_RATE_LIMITED_ADDRESSES {
+            // A full bucket behaves like a new one, so it can be forgotten to make room.
+            self.addresses.retain(|_, bucket| !bucket.is_full(now_nanos));
             if self.addresses.len() >= MAX_RATE_LIMITED_ADDRESSES {
                 return false;
             }
         }
+
+        // The address is checked first, so that its excess requests do not use up the total.
         let bucket = self.addresses.entry(address).or_default();
-        bucket.take(now, &quota(REQUESTS_PER_ADDRESS), 1) == 1
-            && self.total.take(now, &quota(REQUESTS_IN_TOTAL), 1) == 1
+        bucket.take(now_nanos, &quota(REQUESTS_PER_ADDRESS), 1) == 1
+            && self.total.take(now_nanos, &quota(REQUESTS_IN_TOTAL), 1) == 1
     }
 }
 

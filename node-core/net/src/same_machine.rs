@@ -1,5 +1,8 @@
-//! Discovery of instances on one machine, where multicast does not work. Every instance writes its
-//! addresses to a file in a shared folder.
+//! Discovery of instances on one machine, where multicast does not work.
+//!
+//! Every running Covey writes the addresses of its lobby (the network that is open to non-members)
+//! to `<node id>.json` in a shared folder, and periodically reads the files of the others. The file
+//! of a crashed instance stays until another instance fails to reach it.
 
 use std::{
     fs, io,
@@ -35,6 +38,7 @@ const STALE_AFTER: Duration = Duration::from_secs(5);
 #[derive(Debug, Serialize, Deserialize)]
 struct InstanceFile {
     pid: u32,
+    /// Listening addresses of the lobby, as multiaddresses.
     lobby: Vec<String>,
 }
 
@@ -51,8 +55,8 @@ pub(super) type LocalInstances = Result<Vec<LocalInstance>, String>;
 
 /// Updates this instance's file in `folder` and reports other instances to `neighbours`.
 ///
-/// Removes the file and returns once the sender of `own_addresses` is dropped. A faulty folder is retried
-/// periodically.
+/// Removes the file and returns once the sender of `own_addresses` is dropped. A faulty folder is
+/// retried periodically.
 pub(super) async fn run(
     folder: PathBuf,
     node: NodeId,
@@ -63,14 +67,18 @@ pub(super) async fn run(
     let mut tick = Ticker::new(SAME_MACHINE_INTERVAL);
     let mut written_addresses = Vec::new();
     let mut was_failing = false;
+
     loop {
         tokio::select! {
             changed = own_addresses.changed() => if changed.is_err() { break },
             () = tick.tick() => {}
         }
+
         let lobby = own_addresses.borrow_and_update().clone();
-        let (scanned_folder, own_file) = (folder.clone(), file.clone());
-        // One blocking task does all, since each hand-over between threads costs two wake-ups.
+        let scanned_folder = folder.clone();
+        let own_file = file.clone();
+        // A single blocking task writes and scans, because each hand-over between threads costs two
+        // wake-ups.
         let round = spawn_blocking(move || {
             let result =
                 update_and_scan(&scanned_folder, &own_file, &lobby, &mut written_addresses);
@@ -78,18 +86,21 @@ pub(super) async fn run(
         });
         let Some((result, addresses)) = propagate_panic(round.await) else { break };
         written_addresses = addresses;
-        let failed = result.is_err();
+
+        // A lasting failure is logged only once.
         if let Err(error) = &result
             && !was_failing
         {
             let folder = folder.display();
             tracing::warn!(%folder, %error, "cannot discover instances on this machine");
         }
-        was_failing = failed;
+        was_failing = result.is_err();
+
         if neighbours.send(result.map_err(|error| error.to_string())).await.is_err() {
             break;
         }
     }
+
     remove(&file).await;
 }
 
@@ -104,20 +115,24 @@ fn update_and_scan(
         Err(error) if error.kind() == io::ErrorKind::NotFound => create_private(folder)?,
         result => result?,
     }
+
     // The system may have deleted the file while cleaning up temporary folders.
     let exists = file.exists();
     if !lobby.is_empty() && (lobby != written_addresses || !exists) {
         write_instance_file(file, lobby)?;
         written_addresses.clone_from(lobby);
     }
+
     scan(folder, file)
 }
 
 /// Removes the file of an instance that does not answer, unless the file is younger than
 /// `STALE_AFTER`.
 pub(super) async fn remove_stale(file: PathBuf) {
-    let modified_at = tokio::fs::metadata(&file).await.and_then(|metadata| metadata.modified());
-    if modified_at.is_ok_and(|at| at.elapsed().is_ok_and(|age| age >= STALE_AFTER)) {
+    let Ok(metadata) = tokio::fs::metadata(&file).await else { return };
+    let Ok(modified_at) = metadata.modified() else { return };
+
+    if modified_at.elapsed().is_ok_and(|age| age >= STALE_AFTER) {
         tracing::debug!(
             file = %file.display(),
             "removing the discovery file of an instance that is gone"
@@ -138,11 +153,13 @@ async fn remove(file: &Path) {
 fn write_instance_file(file: &Path, lobby: &[String]) -> io::Result<()> {
     let json =
         serde_json::to_vec(&InstanceFile { pid: std::process::id(), lobby: lobby.to_vec() })?;
+
     let temporary_file = file.with_extension("new");
     fs::write(&temporary_file, json)?;
     fs::rename(&temporary_file, file)
 }
 
+/// Reads the files of the other instances, and returns the instances sorted by node id.
 fn scan(folder: &Path, own_file: &Path) -> io::Result<Vec<LocalInstance>> {
     let mut instances = Vec::new();
     for entry in fs::read_dir(folder)? {
@@ -154,18 +171,25 @@ fn scan(folder: &Path, own_file: &Path) -> io::Result<Vec<LocalInstance>> {
             instances.push(LocalInstance { node, addresses, file });
         }
     }
+
     instances.sort_by_key(|neighbour| neighbour.node);
     Ok(instances)
 }
 
+/// Returns the node and its addresses; `None` if `file` is not a valid instance file.
 fn read(file: &Path) -> Option<(NodeId, Vec<Multiaddr>)> {
     if file.extension()? != "json" || fs::metadata(file).ok()?.len() > MAX_FILE_BYTES {
         return None;
     }
+
     let node = file.file_stem()?.to_str()?.parse().ok()?;
     let content: InstanceFile = serde_json::from_slice(&fs::read(file).ok()?).ok()?;
     let addresses = address::parse_all(&content.lobby);
-    (!addresses.is_empty()).then_some((node, addresses))
+    if addresses.is_empty() {
+        return None;
+    }
+
+    Some((node, addresses))
 }
 
 #[cfg(all(test, unix))]

@@ -1,4 +1,8 @@
 //! Startup of the networks.
+//!
+//! A node has two networks: the *lobby*, which any peer on the LAN may enter, and the *fabric*,
+//! which connects the members. This module opens their ports, spawns the discovery tasks, and
+//! connects all of them by channels.
 
 use std::{fmt, sync::Arc, time::Instant};
 
@@ -44,8 +48,8 @@ impl fmt::Debug for PendingFabric {
     }
 }
 
-/// Starts the lobby and prepares the fabric; both listen once this function returns. Requires a Tokio
-/// runtime with timers and I/O.
+/// Starts the lobby and prepares the fabric; both listen once this function returns. Requires a
+/// Tokio runtime with timers and I/O.
 ///
 /// # Errors
 ///
@@ -53,28 +57,25 @@ impl fmt::Debug for PendingFabric {
 pub fn start(
     config: NetConfig,
 ) -> Result<(Net, mpsc::Receiver<NetEvent>, PendingFabric), NetError> {
-    let bad_key = || {
-        let source = "the key is no Ed25519 secret".into();
-        NetError::Setup { network: Network::Fabric, source }
-    };
     let key = peer_id::keypair(config.key).ok_or_else(bad_key)?;
     let node = peer_id::node_of(&key.public().to_peer_id()).ok_or_else(bad_key)?;
-    let setup_error = |source| NetError::Setup { network: Network::Fabric, source };
-    let mut fabric_swarm = fabric::swarm(&key).map_err(setup_error)?;
+
+    let mut fabric_swarm = fabric::swarm(&key)
+        .map_err(|source| NetError::Setup { network: Network::Fabric, source })?;
     let mut lobby_swarm = lobby::swarm(&key, config.lobby_sources)?;
-    let ports = (config.lobby_port, config.fabric_port);
     let lobby_listeners =
-        Listeners::open(&mut lobby_swarm, Network::Lobby, &config.listen, ports.0)?;
+        Listeners::open(&mut lobby_swarm, Network::Lobby, &config.listen, config.lobby_port)?;
     let fabric_listeners =
-        Listeners::open(&mut fabric_swarm, Network::Fabric, &config.listen, ports.1)?;
+        Listeners::open(&mut fabric_swarm, Network::Fabric, &config.listen, config.fabric_port)?;
 
     let (events, event_receiver) = mpsc::channel(EVENT_QUEUE);
     let table = SendQueues::default();
     let book = AddressBook::new(&config.address_book);
     let tasks = TaskSet::default();
-    let (neighbours_sender, neighbours) = mpsc::channel(1);
     let search = Search::new(&config, node);
     let instance = ProcessInstance { number: instance_number()?, started: Instant::now() };
+
+    // Look up the configured names in DNS.
     let (lookup_sender, lookups) = mpsc::channel(1);
     if !search.names.is_empty() {
         tasks.spawn_critical(
@@ -82,8 +83,9 @@ pub fn start(
             dns::run(search.names.clone(), config.dns_servers.clone(), lookup_sender),
         );
     }
+
+    // Watch for another process that runs with this node's identity.
     let (sightings, sighting_receiver) = mpsc::channel(DUPLICATE_CAPACITY);
-    let beacons = Beacons::default();
     let duplicates = DetectedDuplicate::default();
     // The lobby holds `alive`. Dropping it ends the tasks that are wrapped in `until_lobby_ends`.
     let (alive, lobby_end) = watch::channel(());
@@ -95,22 +97,30 @@ pub fn start(
         events.clone(),
     );
     tasks.spawn_critical("duplicate detection", until_lobby_ends(lobby_end.clone(), detection));
+
+    // Find nodes on the LAN by multicast.
+    let beacons = Beacons::default();
     if config.mdns {
         let beacon =
             multicast::run(node, instance.number, beacons.clone(), book.clone(), sightings.clone());
         tasks.spawn_critical("beacons", until_lobby_ends(lobby_end, beacon));
     }
+
+    // Find nodes on this machine through a shared folder.
+    let (neighbours_sender, neighbours) = mpsc::channel(1);
     let same_machine = config.same_machine.is_some();
-    let published_addresses = config.same_machine.map(|folder| {
+    let mut published_addresses = None;
+    if let Some(folder) = config.same_machine {
         let (sender, addresses) = watch::channel(Vec::new());
         tasks.spawn_critical(
             "local search",
             same_machine::run(folder, node, addresses, neighbours_sender),
         );
-        sender
-    });
+        published_addresses = Some(sender);
+    }
+
+    // The task of the fabric is spawned later, once the caller supplies the receiver of its frames.
     let (fabric, fabric_commands) = mpsc::channel(COMMAND_QUEUE);
-    let (lobby, lobby_commands) = mpsc::channel(COMMAND_QUEUE);
     let start_fabric = {
         let table = table.clone();
         let book = book.clone();
@@ -130,6 +140,8 @@ pub fn start(
             tasks.spawn_critical("fabric", Fabric::new(parts).run(fabric_commands));
         }
     };
+
+    let (lobby, lobby_commands) = mpsc::channel(COMMAND_QUEUE);
     let lobby_task = Lobby::new(lobby::LobbyParts {
         swarm: lobby_swarm,
         listeners: lobby_listeners,
@@ -147,10 +159,18 @@ pub fn start(
         beacons: beacons.clone(),
     });
     tasks.spawn_critical("lobby", lobby_task.run(lobby_commands));
-    let evidence_sources =
-        EvidenceSources { beacons: config.mdns.then_some(beacons), duplicates, ports };
+
+    let evidence_sources = EvidenceSources {
+        beacons: if config.mdns { Some(beacons) } else { None },
+        duplicates,
+        ports: (config.lobby_port, config.fabric_port),
+    };
     let net = Net::new(node, table, book, lobby, fabric, evidence_sources, tasks);
     Ok((net, event_receiver, PendingFabric(Box::new(start_fabric))))
+}
+
+fn bad_key() -> NetError {
+    NetError::Setup { network: Network::Fabric, source: "the key is no Ed25519 secret".into() }
 }
 
 /// Runs `work` until `work` or the lobby ends.

@@ -1,4 +1,7 @@
 //! Swarms over TCP with Noise and yamux; their transport preserves the cause of a failed dial.
+//!
+//! Both networks of a node build their libp2p swarm here. Two timeouts apply: `CONNECT_TIMEOUT`
+//! bounds the TCP connection, and `DIAL_TIMEOUT` also includes the handshakes.
 
 use std::{
     io,
@@ -47,17 +50,20 @@ pub(super) fn swarm<B: NetworkBehaviour>(
 ) -> Result<Swarm<B>, noise::Error> {
     let concurrency = u8::try_from(MAX_DIAL_ADDRESSES).ok().and_then(NonZeroU8::new);
     let config = config.with_dial_concurrency_factor(concurrency.unwrap_or(NonZeroU8::MIN));
+
     let transport = TransportTimeout::new(tcp(key, yamux)?, DIAL_TIMEOUT).boxed();
     Ok(Swarm::new(transport, behaviour, key.public().to_peer_id(), config))
 }
 
+/// Builds the transport: TCP, authenticated by Noise and multiplexed by yamux.
 fn tcp(
     key: &Keypair,
     yamux: yamux::Config,
 ) -> Result<Boxed<(PeerId, StreamMuxerBox)>, noise::Error> {
     let noise = noise::Config::new(key)?;
-    let tcp = || ZonedTransport(tcp::tokio::Transport::new(tcp::Config::default().nodelay(true)));
-    Ok(TransportTimeout::with_outgoing_timeout(Hedged::new(tcp), CONNECT_TIMEOUT)
+    let hedged_tcp = Hedged::new(ZonedTransport::new);
+
+    Ok(TransportTimeout::with_outgoing_timeout(hedged_tcp, CONNECT_TIMEOUT)
         .map_err(|error| match error {
             TransportTimeoutError::Timeout => TcpError(io::ErrorKind::TimedOut.into()),
             TransportTimeoutError::TimerError(error) | TransportTimeoutError::Other(error) => {
@@ -74,6 +80,12 @@ fn tcp(
 /// TCP transport that also dials link-local addresses. The transport of libp2p cannot, because it
 /// drops their zone.
 struct ZonedTransport(tcp::tokio::Transport);
+
+impl ZonedTransport {
+    fn new() -> Self {
+        Self(tcp::tokio::Transport::new(tcp::Config::default().nodelay(true)))
+    }
+}
 
 impl Transport for ZonedTransport {
     type Dial = <tcp::tokio::Transport as Transport>::Dial;
@@ -101,6 +113,7 @@ impl Transport for ZonedTransport {
         let Some(socket) = address::zoned_socket_addr(&address) else {
             return self.0.dial(address, opts);
         };
+
         Ok(async move {
             let stream = tokio::net::TcpStream::connect(socket).await?;
             stream.set_nodelay(true)?;

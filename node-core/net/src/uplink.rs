@@ -1,7 +1,8 @@
 //! Probe of this machine's uplink: the state of its link, and a reply of its default gateway.
 //!
-//! Every kind of reply counts, and no probe needs privileges. Routes are read only on Linux; on
-//! other systems the state of the link is the witness.
+//! The probe lets a node tell the loss of a member from the loss of its own network. Every kind of
+//! reply counts, and no probe needs privileges. Routes are read only on Linux; other systems judge
+//! by the state of the link alone.
 
 use std::{
     fs,
@@ -36,10 +37,10 @@ const DNS_PORT: u16 = 53;
 const CLOSED_PORT: u16 = 9;
 /// Name prefixes of bridges to this machine's own containers and virtual machines. macOS counts
 /// them from `bridge100`.
-pub(super) const GUEST_BRIDGES: [&str; 10] =
+const GUEST_BRIDGES: [&str; 10] =
     ["docker", "br-", "podman", "cni", "virbr", "lxcbr", "lxdbr", "vboxnet", "vmnet", "bridge10"];
-/// Prefixes of the hardware addresses with which hosts route for their guests: QEMU's user network, the
-/// NAT of `VirtualBox`, Docker's bridge, and Hyper-V.
+/// Prefixes of the hardware addresses with which hosts route for their guests: QEMU's user network,
+/// the NAT of `VirtualBox`, Docker's bridge, and Hyper-V.
 const HOST_MACS: [&[u8]; 4] =
     [&[0x52, 0x55], &[0x52, 0x54, 0x00, 0x12, 0x35], &[0x02, 0x42], &[0x00, 0x15, 0x5d]];
 
@@ -50,10 +51,12 @@ pub async fn probe_uplink(listen: &[IpAddr]) -> Uplink {
     if listen.iter().all(IpAddr::is_loopback) {
         return Uplink::Link;
     }
+
     let listen = listen.to_vec();
     let uplink = spawn_blocking(move || {
         let interfaces = if_addrs::get_if_addrs().unwrap_or_default();
-        classify(interfaces, &listen, &fs::read_to_string("/proc/net/route").unwrap_or_default())
+        let routes = fs::read_to_string("/proc/net/route").unwrap_or_default();
+        classify(interfaces, &listen, &routes)
     });
     let ip = match uplink.await.unwrap_or(Uplink::Down) {
         Uplink::Silent(router) => router.ip,
@@ -63,10 +66,15 @@ pub async fn probe_uplink(listen: &[IpAddr]) -> Uplink {
         | Uplink::OwnHost
         | Uplink::Replied(_)) => return other,
     };
+
+    // The probe comes first, because it makes the system resolve the router's hardware address.
     let has_replied = probe_router(ip).await;
     let neighbours = spawn_blocking(|| fs::read_to_string("/proc/net/arp").unwrap_or_default());
     let router = Router { ip, mac: mac_of(ip, &neighbours.await.unwrap_or_default()) };
-    if router.mac.is_some_and(|mac| HOST_MACS.iter().any(|prefix| mac.starts_with(prefix))) {
+
+    let is_own_host =
+        router.mac.is_some_and(|mac| HOST_MACS.iter().any(|prefix| mac.starts_with(prefix)));
+    if is_own_host {
         Uplink::OwnHost
     } else if has_replied {
         Uplink::Replied(router)
@@ -82,13 +90,17 @@ fn classify(mut interfaces: Vec<Interface>, listen: &[IpAddr], routes: &str) -> 
         let is_used = listen.iter().any(|ip| ip.is_unspecified() || *ip == interface.ip());
         is_used && is_usable(interface)
     });
-    let is_up = |name: &str| interfaces.iter().any(|interface| interface.name == name);
-    if let Some(ip) = default_gateway(routes, is_up) {
+
+    let gateway =
+        default_gateway(routes, |name| interfaces.iter().any(|interface| interface.name == name));
+    if let Some(ip) = gateway {
         let is_own = interfaces.iter().any(|interface| interface.ip() == ip);
         return if is_own { Uplink::Link } else { Uplink::Silent(Router { ip, mac: None }) };
     }
-    interfaces
-        .retain(|interface| !GUEST_BRIDGES.iter().any(|prefix| interface.name.starts_with(prefix)));
+
+    // Without a gateway, only the links are left to judge by. A bridge to guests does not count,
+    // because it leads to no other computer.
+    interfaces.retain(|interface| !is_guest_bridge(&interface.name));
     if interfaces.is_empty() {
         Uplink::Down
     } else if interfaces.iter().all(Interface::is_link_local) {
@@ -98,18 +110,40 @@ fn classify(mut interfaces: Vec<Interface>, listen: &[IpAddr], routes: &str) -> 
     }
 }
 
-/// Returns the gateway of the default route with the lowest metric, from the text of `/proc/net/route`.
+/// Returns `true` if the interface is a bridge to this machine's containers or virtual machines.
+pub(super) fn is_guest_bridge(interface_name: &str) -> bool {
+    GUEST_BRIDGES.iter().any(|prefix| interface_name.starts_with(prefix))
+}
+
+/// Returns the gateway of the default route with the lowest metric, from the text of
+/// `/proc/net/route`. Only the interfaces whose name `is_up` accepts are considered.
 pub(super) fn default_gateway(routes: &str, is_up: impl Fn(&str) -> bool) -> Option<Ipv4Addr> {
-    let parse_route = |line: &str| {
-        let fields: Vec<&str> = line.split_whitespace().collect();
-        let [name, "00000000", gateway, _, _, _, metric, "00000000", ..] = fields[..] else {
-            return None;
-        };
-        let gateway = Ipv4Addr::from(u32::from_str_radix(gateway, 16).ok()?.to_ne_bytes());
-        let metric: u32 = metric.parse().ok()?;
-        (is_up(name) && !gateway.is_unspecified()).then_some((metric, gateway))
+    routes
+        .lines()
+        .filter_map(parse_default_route)
+        .filter(|route| is_up(route.interface) && !route.gateway.is_unspecified())
+        .min_by_key(|route| (route.metric, route.gateway))
+        .map(|route| route.gateway)
+}
+
+/// Route whose destination and mask are both zero.
+struct DefaultRoute<'a> {
+    interface: &'a str,
+    gateway: Ipv4Addr,
+    metric: u32,
+}
+
+/// Parses a line of `/proc/net/route`; `None` unless the line is a default route.
+fn parse_default_route(line: &str) -> Option<DefaultRoute<'_>> {
+    let fields: Vec<&str> = line.split_whitespace().collect();
+    let &[interface, "00000000", gateway, _, _, _, metric, "00000000", ..] = fields.as_slice()
+    else {
+        return None;
     };
-    routes.lines().filter_map(parse_route).min().map(|(_, gateway)| gateway)
+
+    // The kernel prints the four bytes of an address as one number in the machine's byte order.
+    let gateway = Ipv4Addr::from(u32::from_str_radix(gateway, 16).ok()?.to_ne_bytes());
+    Some(DefaultRoute { interface, gateway, metric: metric.parse().ok()? })
 }
 
 /// Returns the hardware address of a neighbour, from the text of `/proc/net/arp`.
@@ -117,12 +151,22 @@ fn mac_of(ip: Ipv4Addr, neighbours: &str) -> Option<[u8; 6]> {
     neighbours.lines().find_map(|line| {
         let fields: Vec<&str> = line.split_whitespace().collect();
         let [address, _, flags, mac, ..] = fields[..] else { return None };
-        if address.parse() != Ok(ip) || flags == "0x0" {
+        let is_unresolved = flags == "0x0";
+        if address.parse() != Ok(ip) || is_unresolved {
             return None;
         }
-        let bytes = mac.split(':').map(|byte| u8::from_str_radix(byte, 16).ok());
-        bytes.collect::<Option<Vec<u8>>>()?.try_into().ok()
+
+        parse_mac(mac)
     })
+}
+
+/// Parses a hardware address such as `3c:a6:2f:00:00:01`.
+pub(super) fn parse_mac(text: &str) -> Option<[u8; 6]> {
+    let mut bytes = Vec::new();
+    for byte in text.split(':') {
+        bytes.push(u8::from_str_radix(byte, 16).ok()?);
+    }
+    bytes.try_into().ok()
 }
 
 /// Returns `true` if the machine at `ip` replies to an echo request, a connection or a DNS query.
@@ -136,8 +180,9 @@ async fn probe_router(ip: Ipv4Addr) -> bool {
         sleep(HEDGE_DELAY * 2).await;
         exchange(UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0)).await?, ip, &DNS_QUERY).await
     };
+
     let first_reply = select_ok([echo.boxed(), reset.boxed(), dns.boxed()]);
-    timeout(REPLY_TIMEOUT, first_reply).await.is_ok_and(|reply| reply.is_ok())
+    matches!(timeout(REPLY_TIMEOUT, first_reply).await, Ok(Ok(_)))
 }
 
 /// Opens an ICMP socket; fails unless `net.ipv4.ping_group_range` includes a group of the user.

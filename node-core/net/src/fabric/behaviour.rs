@@ -1,4 +1,8 @@
-//! Protocols and transports of the fabric's swarm.
+//! Builds the libp2p swarm of the fabric, the network that connects the members.
+//!
+//! Lanes carry the messages between two members, and gossipsub carries publications to all of them.
+//! Kademlia finds the address of a member or the holders of content, and identify tells Kademlia
+//! where each member listens.
 
 use std::time::Duration;
 
@@ -48,6 +52,7 @@ pub(crate) fn swarm(key: &Keypair) -> Result<Swarm<FabricBehaviour>, SetupError>
     let config = SwarmConfig::with_tokio_executor().with_idle_connection_timeout(IDLE_TIMEOUT);
     let mut streams = yamux::Config::default();
     streams.set_max_num_streams(MAX_STREAMS);
+
     Ok(transport::swarm(key, streams, behaviour(key)?, config)?)
 }
 
@@ -58,6 +63,7 @@ fn behaviour(key: &Keypair) -> Result<FabricBehaviour, SetupError> {
         .with_max_established_per_peer(Some(FABRIC_PER_PEER));
     let identify = identify::Config::new("covey/1".to_owned(), key.public())
         .with_push_listen_addr_updates(true);
+
     Ok(FabricBehaviour {
         allowed: allow_block_list::Behaviour::default(),
         limits: connection_limits::Behaviour::new(limits),
@@ -81,6 +87,7 @@ fn routing(peer: PeerId) -> kad::Behaviour<kad::store::MemoryStore> {
         // Announcements of content are passed to `Providers`, which bounds their number, instead of
         // being stored directly.
         .set_record_filtering(kad::StoreInserts::FilterBoth);
+
     let store = kad::store::MemoryStore::new(peer);
     let mut routing = kad::Behaviour::with_config(peer, store, config);
     routing.set_mode(Some(kad::Mode::Server));

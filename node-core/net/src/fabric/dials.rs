@@ -1,4 +1,8 @@
-//! Dials requested by the driver, and their failures.
+//! Tracks and throttles the dials to members, and classifies their failures.
+//!
+//! The node's state machine (behind the *driver*) decides when to dial. Its failure detector needs
+//! to know why a dial failed: a refusal means that the member's process is gone, whereas silence
+//! may just be a broken network.
 
 use std::{
     collections::BTreeMap,
@@ -21,6 +25,7 @@ use crate::address;
 #[derive(Debug, Default)]
 pub(super) struct Dials {
     pending_dials: BTreeMap<ConnectionId, PendingDial>,
+    /// Kademlia queries for members without a known address.
     lookups: Vec<(QueryId, NodeId)>,
     /// Number of dials to each member since its last connection.
     attempts: BTreeMap<NodeId, usize>,
@@ -49,6 +54,7 @@ impl PendingDial {
         let wrong_address = address::without_peer(address);
         let count = self.addresses.len();
         self.addresses.retain(|address| *address != wrong_address);
+
         // A dial is repeated only with fewer addresses, so that the repetitions end.
         if self.addresses.len() < count { self.addresses } else { Vec::new() }
     }
@@ -63,18 +69,24 @@ impl Dials {
 
     /// Returns `true` if a further dial to the member has to wait.
     pub(super) fn is_dial_throttled(&self, node: NodeId, now: Instant) -> bool {
-        let dials = || self.pending_dials.values().filter(|dial| dial.node == node);
-        let is_recent = |at: Instant| now.saturating_duration_since(at) < Self::INTERVAL;
-        dials().count() >= Self::MAX_CONCURRENT
-            || dials().any(|dial| is_recent(dial.started_at))
-            || self.lookups.iter().any(|(_, to)| *to == node)
+        let mut in_progress = 0;
+        for dial in self.pending_dials.values().filter(|dial| dial.node == node) {
+            if now.saturating_duration_since(dial.started_at) < Self::INTERVAL {
+                return true;
+            }
+            in_progress += 1;
+        }
+
+        let awaits_lookup = self.lookups.iter().any(|(_, member)| *member == node);
+        in_progress >= Self::MAX_CONCURRENT || awaits_lookup
     }
 
     /// Counts a dial; returns the number of earlier dials since the member was last reached.
     pub(super) fn count_dial(&mut self, node: NodeId) -> usize {
         let count = self.attempts.entry(node).or_default();
-        *count = count.wrapping_add(1);
-        count.wrapping_sub(1)
+        let earlier_dials = *count;
+        *count = earlier_dials.wrapping_add(1);
+        earlier_dials
     }
 
     /// Resets the dial count of a reached member.
@@ -98,7 +110,8 @@ impl Dials {
     /// Ends a lookup; returns the member if the lookup served a dial.
     pub(super) fn end_lookup(&mut self, query: QueryId) -> Option<NodeId> {
         let index = self.lookups.iter().position(|(id, _)| *id == query)?;
-        Some(self.lookups.swap_remove(index).1)
+        let (_, node) = self.lookups.swap_remove(index);
+        Some(node)
     }
 }
 
@@ -125,14 +138,18 @@ pub(crate) fn failure_of(error: &DialError) -> DialFailure {
 
 /// Returns `true` if the cause of an error, however wrapped, is a refused connection.
 fn is_connection_refused(error: &(dyn Error + 'static)) -> bool {
-    let inner = error.downcast_ref::<io::Error>();
-    if inner.is_some_and(|error| error.kind() == io::ErrorKind::ConnectionRefused) {
-        return true;
+    if let Some(io_error) = error.downcast_ref::<io::Error>() {
+        if io_error.kind() == io::ErrorKind::ConnectionRefused {
+            return true;
+        }
+
+        // `io::Error::source` would skip the wrapped error and return the source of that error.
+        if let Some(wrapped) = io_error.get_ref() {
+            return is_connection_refused(wrapped);
+        }
     }
-    // `io::Error::source` skips the wrapped error and returns the source of that error.
-    let wrapped =
-        inner.and_then(io::Error::get_ref).map(|wrapped| wrapped as &(dyn Error + 'static));
-    wrapped.or_else(|| error.source()).is_some_and(is_connection_refused)
+
+    error.source().is_some_and(is_connection_refused)
 }
 
 #[cfg(test)]

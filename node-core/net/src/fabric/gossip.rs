@@ -1,5 +1,8 @@
-//! Gossip between members: publications are signed, and forwarded only if signature and author are
-//! valid.
+//! Gossip between members, over libp2p's gossipsub.
+//!
+//! Publications are signed, and forwarded only if the signature is valid and the author is a
+//! member. Delivery is best effort: members regularly compare their state (*anti-entropy*), which
+//! repairs whatever gossip has lost.
 
 use std::time::Duration;
 
@@ -47,6 +50,7 @@ pub(super) fn behaviour(
         .validate_messages()
         .message_id_fn(message_id)
         .build()?;
+
     let mut gossip = Behaviour::new(MessageAuthenticity::Signed(key.clone()), config)?;
     gossip.subscribe(&replica_topic())?;
     gossip.subscribe(&events_topic())?;
@@ -62,8 +66,9 @@ pub(super) fn publish(gossip: &mut Behaviour, publication: &Publication) {
     };
     let bytes = wire::encode(publication);
     let length = bytes.len();
+
     match gossip.publish(topic, bytes) {
-        // No subscribed peer, or a duplicate.
+        // Neither is a loss: there is nobody to tell, or the message is already on its way.
         Ok(_) | Err(PublishError::NoPeersSubscribedToTopic | PublishError::Duplicate) => {}
         Err(PublishError::MessageTooLarge) => {
             tracing::warn!(bytes = length, "publication too large for gossip");
@@ -85,8 +90,11 @@ pub(super) fn check(
     message: &Message,
     is_member: impl FnOnce(NodeId) -> bool,
 ) -> (MessageAcceptance, Option<(NodeId, Publication)>) {
-    let author = message.source.as_ref().and_then(node_of).filter(|node| is_member(*node));
-    let Some(author) = author else { return (MessageAcceptance::Ignore, None) };
+    let author = match message.source.as_ref().and_then(node_of) {
+        Some(node) if is_member(node) => node,
+        _ => return (MessageAcceptance::Ignore, None),
+    };
+
     match wire::decode(&message.data) {
         Ok(publication) => (MessageAcceptance::Accept, Some((author, publication))),
         // The message is of a later version. It is still forwarded, because members of that version
@@ -116,6 +124,7 @@ fn message_id(message: &Message) -> MessageId {
         hasher.update(&author.to_bytes());
     }
     hasher.update(&message.data);
+
     let hash = hasher.finalize();
     MessageId::new(hash.as_bytes().get(..ID_LEN).unwrap_or_default())
 }

@@ -1,4 +1,9 @@
 //! Connections of a member, and the assignment of lanes to connections.
+//!
+//! A member can have several connections at once, because both sides may dial at the same time, and
+//! because a late heartbeat causes a new dial. Each *lane* (a long-lived stream for one kind of
+//! traffic) moves to the newest connection. A *tunnel* (a client's byte stream) cannot move, so an
+//! older connection is kept while it has tunnels and answers probes.
 
 use std::{
     sync::{
@@ -28,14 +33,23 @@ pub(super) struct ConnectedMember {
     /// Writers and readers, present once the member is reported as connected.
     pub(super) streams: Option<MemberStreams>,
     /// Streams that the peer opened before the member was reported as connected.
-    pub(super) pending_streams: Vec<(ConnectionId, Lane, Stream)>,
+    pub(super) pending_streams: Vec<PendingStream>,
     /// Open connections, oldest first.
     connections: Vec<Connection>,
+}
+
+/// Incoming stream that is not being read yet.
+#[derive(Debug)]
+pub(super) struct PendingStream {
+    pub(super) connection: ConnectionId,
+    pub(super) lane: Lane,
+    pub(super) stream: Stream,
 }
 
 /// Writers and readers of a connected member, by lane.
 #[derive(Debug)]
 pub(super) struct MemberStreams {
+    /// Channels that hand a new stream to the writer task of each lane.
     writers: [mpsc::Sender<(ConnectionId, Stream)>; Lane::COUNT],
     /// Connection that the writer of each lane currently uses.
     connections: [Option<ConnectionId>; Lane::COUNT],
@@ -48,7 +62,7 @@ struct Connection {
     since: Instant,
     /// Set if the driver requested the connection.
     is_requested: bool,
-    /// Set while the peer writes on the connection: data has arrived, and no stream has ended since.
+    /// Set while the peer writes on the connection: data has arrived, and no stream ended since.
     is_active: Arc<AtomicBool>,
     streams: [LaneSlot; Lane::COUNT],
     /// Has one further reference for each open tunnel.
@@ -100,10 +114,12 @@ impl ConnectedMember {
     pub(super) fn on_closed(&mut self, id: ConnectionId) -> Option<bool> {
         let index = self.connections.iter().position(|connection| connection.id == id)?;
         let connection = self.connections.remove(index);
+
         for lane in Lane::ALL {
             self.detach_writer(id, lane);
         }
         self.switch_connections();
+
         Some(connection.is_requested)
     }
 
@@ -119,13 +135,15 @@ impl ConnectedMember {
 
     /// Returns the flag that a reader sets when data arrives on the connection.
     pub(super) fn activity_flag(&self, id: ConnectionId) -> Arc<AtomicBool> {
-        let connection = self.connections.iter().find(|connection| connection.id == id);
-        connection.map(|connection| Arc::clone(&connection.is_active)).unwrap_or_default()
+        match self.connection(id) {
+            Some(connection) => Arc::clone(&connection.is_active),
+            None => Arc::default(),
+        }
     }
 
     /// Returns when a connection was established; `None` if it is unknown.
     pub(super) fn connected_at(&self, id: ConnectionId) -> Option<Instant> {
-        Some(self.connections.iter().find(|connection| connection.id == id)?.since)
+        Some(self.connection(id)?.since)
     }
 
     /// Adds an open outgoing stream.
@@ -143,6 +161,7 @@ impl ConnectedMember {
         {
             *slot = LaneSlot::Spent;
         }
+
         self.detach_writer(id, lane);
         self.switch_connections();
     }
@@ -163,19 +182,18 @@ impl ConnectedMember {
     /// Returns the lanes that have no usable stream and must be reopened on the newest connection,
     /// and marks their streams as opening.
     pub(super) fn reopen(&mut self) -> Vec<(ConnectionId, Lane)> {
-        let writer_connections =
-            self.streams.as_ref().map_or([None; Lane::COUNT], |streams| streams.connections);
         let Some(newest) = self.connections.last_mut() else { return Vec::new() };
-        let lanes = Lane::ALL.into_iter().zip(&mut newest.streams).zip(writer_connections);
-        lanes
-            .filter_map(|((lane, slot), writer_connection)| {
-                let needs_stream = writer_connection.is_none() && matches!(slot, LaneSlot::Spent);
-                needs_stream.then(|| {
-                    *slot = LaneSlot::Opening;
-                    (newest.id, lane)
-                })
-            })
-            .collect()
+
+        let mut to_open = Vec::new();
+        for (lane, slot) in Lane::ALL.into_iter().zip(&mut newest.streams) {
+            let has_stream = self.streams.as_ref().is_some_and(|streams| streams.can_write(lane));
+            if !has_stream && matches!(slot, LaneSlot::Spent) {
+                *slot = LaneSlot::Opening;
+                to_open.push((newest.id, lane));
+            }
+        }
+
+        to_open
     }
 
     /// Returns the guard for a new tunnel; `None` if the connection is unknown.
@@ -184,7 +202,7 @@ impl ConnectedMember {
         id: ConnectionId,
         permit: Option<OwnedSemaphorePermit>,
     ) -> Option<TunnelGuard> {
-        let connection = self.connections.iter().find(|connection| connection.id == id)?;
+        let connection = self.connection(id)?;
         Some(TunnelGuard::new(&connection.tunnels, permit))
     }
 
@@ -194,8 +212,9 @@ impl ConnectedMember {
         let mut probes = Vec::new();
         let older = self.connections.iter_mut().rev().skip(1);
         for connection in older.filter(|connection| connection.has_tunnels()) {
-            connection.is_silent = match connection.probe.as_mut().map(oneshot::Receiver::try_recv)
-            {
+            let last_result = connection.probe.as_mut().map(oneshot::Receiver::try_recv);
+            connection.is_silent = match last_result {
+                // The last probe is still on its way.
                 Some(Err(TryRecvError::Empty)) => continue,
                 Some(Err(TryRecvError::Closed)) => true,
                 Some(Ok(())) | None => false,
@@ -205,6 +224,7 @@ impl ConnectedMember {
             connection.probe = Some(probe);
             probes.push((connection.id, StreamRequest::Probe(reply)));
         }
+
         probes
     }
 
@@ -220,8 +240,11 @@ impl ConnectedMember {
             return Vec::new();
         }
 
-        let is_active = |connection: &Connection| connection.is_active.load(Ordering::Relaxed);
-        let older_count = self.connections.iter().rposition(is_active).unwrap_or(0);
+        let older_count = self
+            .connections
+            .iter()
+            .rposition(|connection| connection.is_active.load(Ordering::Relaxed))
+            .unwrap_or(0);
 
         let mut redundant = Vec::new();
         let mut draining = 0;
@@ -233,7 +256,12 @@ impl ConnectedMember {
                 redundant.push(connection.id);
             }
         }
+
         redundant
+    }
+
+    fn connection(&self, id: ConnectionId) -> Option<&Connection> {
+        self.connections.iter().find(|connection| connection.id == id)
     }
 
     fn slot(&mut self, id: ConnectionId, lane: Lane) -> Option<&mut LaneSlot> {
@@ -254,17 +282,20 @@ impl ConnectedMember {
     /// Moves the writers to the newest connections with an open stream (L1).
     fn switch_connections(&mut self) {
         let Some(streams) = &mut self.streams else { return };
-        for (lane, (writer, writer_connection)) in
-            streams.writers.iter().zip(&mut streams.connections).enumerate()
-        {
+
+        let writers = streams.writers.iter().zip(&mut streams.connections);
+        for (lane, (writer, writer_connection)) in writers.enumerate() {
+            // The search starts at the newest connection, and ends at the writer's current one.
             for connection in self.connections.iter_mut().rev() {
                 if *writer_connection == Some(connection.id) {
                     break;
                 }
+
                 let Some(slot) = connection.streams.get_mut(lane) else { break };
                 if !matches!(slot, LaneSlot::Ready(_)) {
                     continue;
                 }
+
                 if let LaneSlot::Ready(stream) = std::mem::replace(slot, LaneSlot::Spent)
                     && writer.try_send((connection.id, stream)).is_ok()
                 {
@@ -277,6 +308,11 @@ impl ConnectedMember {
 }
 
 impl MemberStreams {
+    /// Returns `true` if the writer of a lane has a stream.
+    fn can_write(&self, lane: Lane) -> bool {
+        self.connections.get(lane.index()).is_some_and(Option::is_some)
+    }
+
     /// Returns the readers of a lane.
     pub(super) fn readers(&mut self, lane: Lane) -> Option<&mut LaneReaders> {
         self.readers.get_mut(lane.index())

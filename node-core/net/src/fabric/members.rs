@@ -1,4 +1,8 @@
 //! Members with a connection, and the tasks of their lanes.
+//!
+//! The fabric's task passes its connection and stream events to this module. A member counts as
+//! connected once it accepts the stream of the failure detector. From then on it has send queues,
+//! and tasks that write and read each *lane* (a long-lived stream for one kind of traffic).
 
 use std::{collections::BTreeMap, sync::Arc, time::Instant};
 
@@ -8,7 +12,7 @@ use covey_types::NodeId;
 use libp2p::{PeerId, Stream, swarm::ConnectionId};
 use tokio::sync::{OwnedSemaphorePermit, mpsc};
 
-use super::member::ConnectedMember;
+use super::member::{ConnectedMember, PendingStream};
 use crate::{
     event::{FabricTunnel, FrameSink, NetEvent, TunnelGuard},
     lanes::{
@@ -46,6 +50,14 @@ pub(super) struct ClosedConnection {
     pub(super) reopen: Vec<(ConnectionId, Lane)>,
 }
 
+/// Lane that has no stream, and the connection on which to open one.
+#[derive(Debug)]
+pub(super) struct IdleLane {
+    pub(super) peer: PeerId,
+    pub(super) connection: ConnectionId,
+    pub(super) lane: Lane,
+}
+
 /// State of a member after closing a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum MemberEnd {
@@ -67,19 +79,17 @@ impl ConnectedMembers {
         sink: Arc<dyn FrameSink>,
     ) -> (Self, mpsc::Receiver<BrokenStream>) {
         let (broken_streams, receiver) = mpsc::channel(BROKEN_QUEUE_CAPACITY);
-        let tasks = TaskSet::default();
-        (
-            Self {
-                members: BTreeMap::new(),
-                owners: BTreeMap::new(),
-                table,
-                events,
-                sink,
-                broken_streams,
-                tasks,
-            },
-            receiver,
-        )
+        let members = Self {
+            members: BTreeMap::new(),
+            owners: BTreeMap::new(),
+            table,
+            events,
+            sink,
+            broken_streams,
+            tasks: TaskSet::default(),
+        };
+
+        (members, receiver)
     }
 
     pub(super) fn add_connection(
@@ -94,24 +104,32 @@ impl ConnectedMembers {
         self.owners.insert(id, node);
     }
 
+    /// Removes a closed connection, and the member too if that was its last connection.
     pub(super) fn on_closed(&mut self, id: ConnectionId) -> Option<ClosedConnection> {
         let node = self.owners.remove(&id)?;
         let member = self.members.get_mut(&node)?;
         let was_requested = member.on_closed(id)?;
         let reopen = member.reopen();
         let peer = member.peer;
-        let end = match (member.is_gone(), member.streams.is_some(), was_requested) {
-            (false, ..) => MemberEnd::Remains,
-            (true, true, _) => MemberEnd::Disconnected,
-            (true, false, true) => MemberEnd::Denied,
-            (true, false, false) => MemberEnd::Unnoticed,
+
+        let end = if !member.is_gone() {
+            MemberEnd::Remains
+        } else if member.streams.is_some() {
+            MemberEnd::Disconnected
+        } else if was_requested {
+            MemberEnd::Denied
+        } else {
+            MemberEnd::Unnoticed
         };
+
         if end != MemberEnd::Remains {
+            // Messages that arrived before the connection closed are still delivered.
             if let Some(streams) = self.members.remove(&node).and_then(|member| member.streams) {
                 self.tasks.spawn(streams.finish_reading());
             }
             self.table.remove(node);
         }
+
         Some(ClosedConnection { node, peer, end, reopen })
     }
 
@@ -126,13 +144,16 @@ impl ConnectedMembers {
         let node = *self.owners.get(&id)?;
         let member = self.members.get_mut(&node)?;
         member.on_stream_opened(id, lane, stream);
+
         if lane != Lane::Detect {
             return None;
         }
         if member.streams.is_some() {
             return Some(Input::Renewed { peer: node });
         }
-        let (peer, queues) = PeerQueues::new();
+
+        // The member has just connected, so each lane gets a send queue and a writer task.
+        let (send_queues, queues) = PeerQueues::new();
         let mut queues = queues.into_iter();
         let writers = Lane::ALL.map(|lane| {
             let (streams, receiver) = mpsc::channel(STREAM_QUEUE_CAPACITY);
@@ -144,7 +165,8 @@ impl ConnectedMembers {
             streams
         });
         member.set_writers(writers);
-        self.table.insert(node, &peer);
+        self.table.insert(node, &send_queues);
+
         Some(Input::Connected { peer: node })
     }
 
@@ -153,22 +175,24 @@ impl ConnectedMembers {
     pub(super) fn on_stream_accepted(&mut self, id: ConnectionId, lane: Lane, stream: Stream) {
         let Some(node) = self.owners.get(&id).copied() else { return };
         let Some(member) = self.members.get_mut(&node) else { return };
+
         if member.streams.is_some() {
             self.start_reader(node, id, lane, stream);
         } else if member.pending_streams.len() < STREAM_QUEUE_CAPACITY * Lane::COUNT {
-            member.pending_streams.push((id, lane, stream));
+            member.pending_streams.push(PendingStream { connection: id, lane, stream });
         }
     }
 
     /// Reads the streams that a member opened before being reported as connected.
     pub(super) fn read_pending_streams(&mut self, node: NodeId) {
-        let pending_streams =
-            self.members.get_mut(&node).map(|member| std::mem::take(&mut member.pending_streams));
-        for (id, lane, stream) in pending_streams.unwrap_or_default() {
-            self.start_reader(node, id, lane, stream);
+        let Some(member) = self.members.get_mut(&node) else { return };
+
+        for pending in std::mem::take(&mut member.pending_streams) {
+            self.start_reader(node, pending.connection, pending.lane, pending.stream);
         }
     }
 
+    /// Spawns a task that passes a stream's messages to the driver, or its frames to the sink.
     fn start_reader(&mut self, node: NodeId, id: ConnectionId, lane: Lane, stream: Stream) {
         let Some(member) = self.members.get_mut(&node) else { return };
         let reader = LaneReader::new(stream, lane, member.activity_flag(id));
@@ -200,7 +224,8 @@ impl ConnectedMembers {
         id: ConnectionId,
         permit: Option<OwnedSemaphorePermit>,
     ) -> Option<TunnelGuard> {
-        self.members.get(self.owners.get(&id)?)?.tunnel_guard(id, permit)
+        let node = self.owners.get(&id)?;
+        self.members.get(node)?.tunnel_guard(id, permit)
     }
 
     /// Passes a tunnel that a member opened to the sink.
@@ -227,14 +252,15 @@ impl ConnectedMembers {
     }
 
     /// Returns the idle lanes to reopen, and marks their streams as opening.
-    pub(super) fn reopen(&mut self) -> Vec<(PeerId, ConnectionId, Lane)> {
-        let members = self.members.values_mut();
-        members
-            .flat_map(|member| {
-                let peer = member.peer;
-                member.reopen().into_iter().map(move |(id, lane)| (peer, id, lane))
-            })
-            .collect()
+    pub(super) fn reopen(&mut self) -> Vec<IdleLane> {
+        let mut idle_lanes = Vec::new();
+        for member in self.members.values_mut() {
+            for (connection, lane) in member.reopen() {
+                idle_lanes.push(IdleLane { peer: member.peer, connection, lane });
+            }
+        }
+
+        idle_lanes
     }
 
     /// Returns the members whose redundant connections this node closes. Only the node with the
@@ -254,6 +280,7 @@ impl ConnectedMembers {
             self.owners.remove(&id);
         }
         self.table.remove(node);
+
         if let Some(streams) = &member.streams {
             streams.stop_reading();
         }

@@ -1,4 +1,8 @@
 //! Members that hold content: announcements in the routing table, and searches for them.
+//!
+//! A node that has stored some content announces itself in Kademlia as a *provider* of the
+//! content's id. A node that needs the content searches for the providers, and downloads it from
+//! them.
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -19,6 +23,7 @@ type Routing = kad::Behaviour<MemoryStore>;
 pub(super) struct Providers {
     /// Stored announcements, the oldest first.
     announcements: VecDeque<(RecordKey, PeerId)>,
+    /// Searches in progress, each with the channel for its results.
     searches: Vec<(QueryId, mpsc::Sender<NodeId>)>,
 }
 
@@ -53,6 +58,7 @@ impl Providers {
         {
             routing.store_mut().remove_provider(&key, &provider);
         }
+
         self.announcements.push_back(announcement);
     }
 
@@ -63,22 +69,26 @@ impl Providers {
         content: ContentId,
         provider_sender: mpsc::Sender<NodeId>,
     ) {
-        self.searches.push((routing.get_providers(RecordKey::new(&content.0)), provider_sender));
+        let query = routing.get_providers(RecordKey::new(&content.0));
+        self.searches.push((query, provider_sender));
     }
 
     /// Passes on the members that a search has found; the last result ends the search.
     pub(super) fn on_result(&mut self, query: QueryId, result: GetProvidersResult, is_last: bool) {
         let Some(index) = self.searches.iter().position(|(id, _)| *id == query) else { return };
-        if let (Ok(GetProvidersOk::FoundProviders { providers, .. }), Some((_, provider_sender))) =
-            (result, self.searches.get(index))
+
+        if let Ok(GetProvidersOk::FoundProviders { providers, .. }) = result
+            && let Some((_, provider_sender)) = self.searches.get(index)
         {
             let nodes: BTreeSet<NodeId> = providers.iter().filter_map(node_of).collect();
             for node in nodes {
                 // A full queue already holds more members than a download needs.
-                let _full = provider_sender.try_send(node);
+                let _ = provider_sender.try_send(node);
             }
         }
+
         if is_last {
+            // Dropping the sender tells the requester that the search is over.
             self.searches.swap_remove(index);
         }
     }

@@ -1,4 +1,8 @@
 //! Reader tasks of a lane, and the handover between them when a member opens a new stream.
+//!
+//! A *lane* carries one kind of traffic between two members. When the sender moves it to a newer
+//! connection, messages may still be in flight on the old stream. The new reader therefore waits
+//! briefly for the old reader to finish.
 
 use std::time::Instant;
 
@@ -14,7 +18,9 @@ use crate::{
 
 /// Readers of one lane of a member, at most one for each connection.
 #[derive(Debug, Default)]
-pub(super) struct LaneReaders(Vec<Reader>);
+pub(super) struct LaneReaders {
+    readers: Vec<Reader>,
+}
 
 #[derive(Debug)]
 struct Reader {
@@ -39,36 +45,42 @@ impl LaneReaders {
         connected_at: Instant,
         read: impl Future<Output = Result<(), LaneReadError>> + Send + 'static,
     ) {
-        self.0.retain(|reader| !reader.task.is_finished());
-        let earlier_ends = self.0.iter().map(|reader| reader.end.clone()).collect();
-        let is_outdated = |reader: &mut Reader| {
-            reader.connection == connection || reader.connected_at + DIAL_TIMEOUT < connected_at
-        };
-        let outdated: Vec<_> = self.0.extract_if(.., is_outdated).collect();
+        self.readers.retain(|reader| !reader.task.is_finished());
+        let earlier_ends = self.readers.iter().map(|reader| reader.end.clone()).collect();
+        let outdated: Vec<_> = self
+            .readers
+            .extract_if(.., |reader| {
+                reader.connection == connection || reader.connected_at + DIAL_TIMEOUT < connected_at
+            })
+            .collect();
 
         let (running, end) = watch::channel(());
         let task = Task::spawn(async move {
             await_handover(earlier_ends).await;
+            // Dropping a reader aborts its task.
             drop(outdated);
 
             if let Err(error) = read.await {
                 log_failure(from, &error);
             }
+
+            // This tells any later reader that it may start.
             drop(running);
         });
-        self.0.push(Reader { connection, connected_at, task, end });
+        self.readers.push(Reader { connection, connected_at, task, end });
     }
 
     /// Waits until all streams are read to their end.
     pub(super) async fn finish(self) {
-        for reader in self.0 {
-            let _aborted_or_panicked = reader.task.await;
+        for reader in self.readers {
+            // A reader that was aborted or has panicked has nothing more to deliver.
+            let _ = reader.task.await;
         }
     }
 
     /// Stops reading.
     pub(super) fn abort(&self) {
-        for reader in &self.0 {
+        for reader in &self.readers {
             reader.task.abort();
         }
     }
@@ -82,9 +94,11 @@ async fn await_handover(ends: Vec<watch::Receiver<()>>) {
 
     let mut all_ended = std::pin::pin!(async {
         for mut end in ends {
-            let _closed = end.changed().await;
+            // No value is ever sent, so this returns when the reader drops its sender.
+            let _ = end.changed().await;
         }
     });
+
     for _ in 0..STEPS {
         if tokio::time::timeout(READER_HANDOVER_TIMEOUT / STEPS, &mut all_ended).await.is_ok() {
             break;

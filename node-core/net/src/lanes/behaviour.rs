@@ -1,4 +1,7 @@
 //! Lanes and tunnels of all connections, as a behaviour of the fabric's swarm.
+//!
+//! libp2p runs one handler per connection. This behaviour only relays between those handlers and
+//! the task that owns the swarm: it passes requests for streams down, and open streams up.
 
 use std::{
     collections::VecDeque,
@@ -35,6 +38,7 @@ pub(crate) enum LaneEvent {
 /// Opens the lanes of all connections and reports the streams of both sides.
 #[derive(Debug, Default)]
 pub(crate) struct LanesBehaviour {
+    /// Events and requests that the swarm has not polled yet.
     pending: VecDeque<ToSwarm<LaneEvent, StreamRequest>>,
     waker: Option<Waker>,
 }
@@ -44,6 +48,7 @@ impl LanesBehaviour {
     pub(crate) fn open(&mut self, peer_id: PeerId, connection: ConnectionId, event: StreamRequest) {
         let handler = NotifyHandler::One(connection);
         self.pending.push_back(ToSwarm::NotifyHandler { peer_id, handler, event });
+
         if let Some(waker) = self.waker.take() {
             waker.wake();
         }
@@ -83,18 +88,21 @@ impl NetworkBehaviour for LanesBehaviour {
         connection: ConnectionId,
         event: THandlerOutEvent<Self>,
     ) {
-        self.pending.push_back(ToSwarm::GenerateEvent(match event {
+        let event = match event {
             StreamEvent::Opened(lane, stream) => LaneEvent::Opened { connection, lane, stream },
             StreamEvent::Accepted(lane, stream) => LaneEvent::Accepted { connection, lane, stream },
             StreamEvent::Refused(lane) => LaneEvent::Refused { connection, lane },
             StreamEvent::Tunnel(stream) => LaneEvent::Tunnel { connection, stream },
-        }));
+        };
+
+        self.pending.push_back(ToSwarm::GenerateEvent(event));
     }
 
     fn poll(&mut self, cx: &mut Context<'_>) -> Poll<ToSwarm<LaneEvent, THandlerInEvent<Self>>> {
         if let Some(event) = self.pending.pop_front() {
             return Poll::Ready(event);
         }
+
         self.waker = Some(cx.waker().clone());
         Poll::Pending
     }

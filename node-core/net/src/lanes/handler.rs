@@ -1,4 +1,8 @@
 //! Streams of a connection: opens lanes and tunnels, and accepts those of the peer.
+//!
+//! A *lane* is a long-lived stream for one kind of messages, and a *tunnel* carries one connection
+//! of a client to an agent. The handler only negotiates the protocol of a stream, and then hands
+//! the stream over; other tasks read and write it.
 
 use std::{
     collections::VecDeque,
@@ -86,16 +90,16 @@ impl ConnectionHandler for LanesHandler {
         if let Some(event) = self.events.pop_front() {
             return Poll::Ready(ConnectionHandlerEvent::NotifyBehaviour(event));
         }
-        self.to_open.pop_front().map_or(Poll::Pending, |request| {
-            let kind = match &request {
-                StreamRequest::Lane(lane) => StreamKind::Lane(*lane),
-                StreamRequest::Tunnel(..) => StreamKind::Tunnel,
-                StreamRequest::Probe(_) => StreamKind::Probe,
-            };
-            let protocol =
-                SubstreamProtocol::new(Protocols::One(kind), request).with_timeout(STREAM_TIMEOUT);
-            Poll::Ready(ConnectionHandlerEvent::OutboundSubstreamRequest { protocol })
-        })
+        let Some(request) = self.to_open.pop_front() else { return Poll::Pending };
+
+        let kind = match &request {
+            StreamRequest::Lane(lane) => StreamKind::Lane(*lane),
+            StreamRequest::Tunnel(..) => StreamKind::Tunnel,
+            StreamRequest::Probe(_) => StreamKind::Probe,
+        };
+        let protocol =
+            SubstreamProtocol::new(Protocols::One(kind), request).with_timeout(STREAM_TIMEOUT);
+        Poll::Ready(ConnectionHandlerEvent::OutboundSubstreamRequest { protocol })
     }
 
     fn on_behaviour_event(&mut self, request: StreamRequest) {
@@ -113,6 +117,7 @@ impl ConnectionHandler for LanesHandler {
             }) => match kind {
                 StreamKind::Lane(lane) => StreamEvent::Accepted(lane, stream),
                 StreamKind::Tunnel => StreamEvent::Tunnel(stream),
+                // The negotiation itself has answered the probe.
                 StreamKind::Probe => return,
             },
             ConnectionEvent::FullyNegotiatedOutbound(FullyNegotiatedOutbound {
@@ -121,11 +126,12 @@ impl ConnectionHandler for LanesHandler {
             }) => match info {
                 StreamRequest::Lane(lane) => StreamEvent::Opened(lane, stream),
                 StreamRequest::Tunnel(guard, reply) => {
-                    let _requester_gone = reply.send(FabricTunnel::new(stream, guard));
+                    // The requester may have given up.
+                    let _ = reply.send(FabricTunnel::new(stream, guard));
                     return;
                 }
                 StreamRequest::Probe(reply) => {
-                    let _requester_gone = reply.send(());
+                    let _ = reply.send(());
                     return;
                 }
             },
@@ -135,6 +141,7 @@ impl ConnectionHandler for LanesHandler {
             }) => StreamEvent::Refused(lane),
             _ => return,
         };
+
         self.events.push_back(event);
     }
 }
@@ -157,9 +164,12 @@ pub(crate) enum Protocols {
     One(StreamKind),
 }
 
-/// Name of a protocol.
+/// Kind of stream, with the protocol name under which it is negotiated.
 #[derive(Clone, Debug)]
-pub(crate) struct NamedProtocol(StreamKind, StreamProtocol);
+pub(crate) struct NamedProtocol {
+    kind: StreamKind,
+    name: StreamProtocol,
+}
 
 impl From<StreamKind> for NamedProtocol {
     fn from(kind: StreamKind) -> Self {
@@ -168,13 +178,13 @@ impl From<StreamKind> for NamedProtocol {
             StreamKind::Tunnel => StreamProtocol::new("/covey/tunnel/1"),
             StreamKind::Probe => StreamProtocol::new("/covey/probe/1"),
         };
-        Self(kind, name)
+        Self { kind, name }
     }
 }
 
 impl AsRef<str> for NamedProtocol {
     fn as_ref(&self) -> &str {
-        self.1.as_ref()
+        self.name.as_ref()
     }
 }
 
@@ -184,13 +194,12 @@ impl UpgradeInfo for Protocols {
 
     fn protocol_info(&self) -> Self::InfoIter {
         let kinds: Vec<NamedProtocol> = match self {
-            Self::All => {
-                let lanes = Lane::ALL.into_iter().map(StreamKind::Lane);
-                lanes
-                    .chain([StreamKind::Tunnel, StreamKind::Probe])
-                    .map(NamedProtocol::from)
-                    .collect()
-            }
+            Self::All => Lane::ALL
+                .into_iter()
+                .map(StreamKind::Lane)
+                .chain([StreamKind::Tunnel, StreamKind::Probe])
+                .map(NamedProtocol::from)
+                .collect(),
             Self::One(kind) => vec![NamedProtocol::from(*kind)],
         };
         kinds.into_iter()
@@ -202,8 +211,8 @@ impl InboundUpgrade<Stream> for Protocols {
     type Error = Infallible;
     type Future = Ready<Result<Self::Output, Infallible>>;
 
-    fn upgrade_inbound(self, stream: Stream, name: NamedProtocol) -> Self::Future {
-        ready(Ok((name.0, stream)))
+    fn upgrade_inbound(self, stream: Stream, protocol: NamedProtocol) -> Self::Future {
+        ready(Ok((protocol.kind, stream)))
     }
 }
 
@@ -212,7 +221,7 @@ impl OutboundUpgrade<Stream> for Protocols {
     type Error = Infallible;
     type Future = Ready<Result<Self::Output, Infallible>>;
 
-    fn upgrade_outbound(self, stream: Stream, name: NamedProtocol) -> Self::Future {
-        ready(Ok((name.0, stream)))
+    fn upgrade_outbound(self, stream: Stream, protocol: NamedProtocol) -> Self::Future {
+        ready(Ok((protocol.kind, stream)))
     }
 }

@@ -1,4 +1,8 @@
 //! Task that reads a stream of a member.
+//!
+//! The stream is a sequence of length-prefixed messages. Messages for the node's state machine are
+//! decoded and queued for its event loop, the *driver*. Messages of agents and of Raft (*frames*)
+//! are passed on undecoded.
 
 use std::{
     io,
@@ -14,7 +18,7 @@ use covey_types::{NodeId, wire};
 use futures::{AsyncRead, AsyncReadExt as _};
 use tokio::sync::mpsc;
 
-use super::Lane;
+use super::{LENGTH_PREFIX_BYTES, Lane};
 use crate::event::{FrameSink, NetEvent, TrafficClass};
 
 /// Bytes per read: one Noise message.
@@ -26,7 +30,9 @@ pub(crate) struct LaneReader<S> {
     stream: S,
     lane: Lane,
     is_active: Arc<AtomicBool>,
+    /// Destination of a single read.
     scratch: Vec<u8>,
+    /// Received bytes that do not form a complete message yet.
     buffer: BytesMut,
 }
 
@@ -68,26 +74,31 @@ impl<S: AsyncRead + Unpin> LaneReader<S> {
             if bytes_read == 0 {
                 break;
             }
+
             self.buffer.extend_from_slice(self.scratch.get(..bytes_read).unwrap_or_default());
             while let Some(message) = self.take_frame()? {
                 messages.push(message);
             }
         }
+
         Ok(messages)
     }
 
+    /// Takes the first message out of the buffer; `None` until it has arrived completely.
     fn take_frame(&mut self) -> Result<Option<Bytes>, LaneReadError> {
-        let Some(head) = self.buffer.get(..4).and_then(|head| head.try_into().ok()) else {
+        let Some(prefix) = self.buffer.first_chunk::<LENGTH_PREFIX_BYTES>() else {
             return Ok(None);
         };
-        let length = usize::try_from(u32::from_be_bytes(head)).unwrap_or(usize::MAX);
+
+        let length = usize::try_from(u32::from_be_bytes(*prefix)).unwrap_or(usize::MAX);
         if length > self.lane.max_len() {
             return Err(LaneReadError::TooLong(length));
         }
-        if self.buffer.len() < 4 + length {
+        if self.buffer.len() < LENGTH_PREFIX_BYTES + length {
             return Ok(None);
         }
-        self.buffer.advance(4);
+
+        self.buffer.advance(LENGTH_PREFIX_BYTES);
         Ok(Some(self.buffer.split_to(length).freeze()))
     }
 }
@@ -104,6 +115,7 @@ pub(crate) async fn read_frames<S: AsyncRead + Unpin>(
         if frames.is_empty() {
             return Ok(());
         }
+
         sink.deliver(flow, from, frames);
         // Reading a stream that is always ready would starve the other tasks of this thread.
         tokio::task::coop::consume_budget().await;
@@ -121,19 +133,23 @@ pub(crate) async fn read_messages<S: AsyncRead + Unpin>(
         if messages.is_empty() {
             return Ok(());
         }
+
         for bytes in messages {
             let message: Message = match wire::decode(&bytes) {
+                Ok(message) => message,
                 // A later version may send message types that this version does not know.
                 Err(error @ wire::DecodeError::Unknown) => {
                     tracing::debug!(peer = ?from, %error, "skipping a message of an unknown type");
                     continue;
                 }
-                message => message?,
+                Err(error) => return Err(error.into()),
             };
             if Lane::from(message.lane()) != reader.lane {
                 return Err(LaneReadError::WrongLane);
             }
+
             if events.send(Ok(Input::Message { from, message })).await.is_err() {
+                // The driver has stopped.
                 return Ok(());
             }
         }

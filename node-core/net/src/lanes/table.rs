@@ -1,4 +1,7 @@
 //! Send queues of connected members, readable without a lock.
+//!
+//! Each member has one queue per *lane* (kind of traffic), which the lane's writer task drains.
+//! Sending never waits: a queue that is full, in messages or in bytes, refuses the message.
 
 use std::{
     collections::BTreeMap,
@@ -36,6 +39,7 @@ pub(crate) struct PeerQueues {
 #[derive(Clone, Debug)]
 pub(crate) struct SendQueue {
     sender: mpsc::Sender<Bytes>,
+    /// Total length of the queued messages.
     bytes: Arc<AtomicUsize>,
 }
 
@@ -75,6 +79,7 @@ impl SendQueues {
         if message.len() > lane.max_len() {
             return Err(SendError::TooLong(message.len()));
         }
+
         let peers = self.peers.load();
         let peer = peers.get(&to).ok_or(SendError::NotConnected)?;
         let [detect, repair, moves, group, frames] = &peer.queues;
@@ -85,6 +90,7 @@ impl SendQueues {
             Lane::Group => group,
             Lane::Frames => frames,
         };
+
         queue.push(message)
     }
 }
@@ -97,6 +103,7 @@ impl PeerQueues {
         let (moves, moves_end) = SendQueue::new(MOVE_QUEUE);
         let (group, group_end) = SendQueue::new(GROUP_QUEUE);
         let (frames, frames_end) = SendQueue::new(FRAME_QUEUE);
+
         let peer = Arc::new(Self { queues: [detect, repair, moves, group, frames] });
         (peer, [detect_end, repair_end, moves_end, group_end, frames_end])
     }
@@ -114,14 +121,16 @@ impl SendQueue {
         if self.bytes.load(Ordering::Relaxed) + length > QUEUE_BYTES {
             return Err(SendError::Busy);
         }
+
+        // The bytes are counted first, because the writer may subtract them right after the send.
         self.bytes.fetch_add(length, Ordering::Relaxed);
-        self.sender.try_send(message).map_err(|error| {
-            self.bytes.fetch_sub(length, Ordering::Relaxed);
-            match error {
-                mpsc::error::TrySendError::Full(_) => SendError::Busy,
-                mpsc::error::TrySendError::Closed(_) => SendError::NotConnected,
-            }
-        })
+        let Err(error) = self.sender.try_send(message) else { return Ok(()) };
+
+        self.bytes.fetch_sub(length, Ordering::Relaxed);
+        match error {
+            mpsc::error::TrySendError::Full(_) => Err(SendError::Busy),
+            mpsc::error::TrySendError::Closed(_) => Err(SendError::NotConnected),
+        }
     }
 }
 

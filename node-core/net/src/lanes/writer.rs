@@ -1,4 +1,8 @@
 //! Task that writes a lane of a member over the newest connection.
+//!
+//! A *lane* is one kind of traffic, with its own send queue. The writer gathers queued messages
+//! into batches, and outlives any single stream: when it gets a new stream, it continues there with
+//! the first message that it has not written completely.
 
 use std::{future::poll_fn, pin::Pin, time::Duration};
 
@@ -9,7 +13,7 @@ use futures::{AsyncWrite as _, AsyncWriteExt as _};
 use libp2p::{Stream, swarm::ConnectionId};
 use tokio::sync::mpsc;
 
-use super::{Lane, table::SendQueueEnd};
+use super::{LENGTH_PREFIX_BYTES, Lane, table::SendQueueEnd};
 use crate::limits::BATCH_BYTES;
 
 /// Timeout for closing an abandoned stream.
@@ -39,27 +43,28 @@ impl LaneWriter {
     pub(crate) async fn run(mut self) {
         let mut batch = FrameBatch::default();
         let close_tasks = TaskSet::default();
-        let Some(mut stream) = self.streams.recv().await else { return };
+        let Some((mut connection, mut stream)) = self.streams.recv().await else { return };
+
         loop {
-            let next = match self.drain_into(&mut batch, &mut stream.1).await {
-                WriterExit::Move(next) => {
-                    let (_, old_stream) = std::mem::replace(&mut stream, next);
-                    close_tasks.spawn(close(old_stream));
-                    batch.rewind();
-                    continue;
+            match self.drain_into(&mut batch, &mut stream).await {
+                WriterExit::Move(next_connection, next_stream) => {
+                    // The old connection may be dead, so its stream is closed in the background.
+                    close_tasks.spawn(close(stream));
+                    connection = next_connection;
+                    stream = next_stream;
                 }
                 WriterExit::Broken => {
-                    let connection = stream.0;
                     let broken = BrokenStream { peer: self.peer, connection, lane: self.lane };
                     if self.broken.send(broken).await.is_err() {
                         return;
                     }
-                    self.streams.recv().await
+
+                    let Some(replacement) = self.streams.recv().await else { return };
+                    (connection, stream) = replacement;
                 }
-                WriterExit::Done => None,
-            };
-            let Some(next) = next else { return };
-            stream = next;
+                WriterExit::Done => return,
+            }
+
             batch.rewind();
         }
     }
@@ -70,13 +75,15 @@ impl LaneWriter {
             if batch.is_empty() {
                 tokio::select! {
                     biased;
-                    next = self.streams.recv() => return next.map_or(WriterExit::Done, WriterExit::Move),
+                    next = self.streams.recv() => return WriterExit::for_next_stream(next),
                     message = self.queue.receiver.recv() => {
                         let Some(message) = message else { return WriterExit::Done };
                         self.queue.release(message.len());
                         batch.push(&message);
                     }
                 }
+
+                // Messages that are already waiting share the write.
                 while batch.len() < BATCH_BYTES
                     && let Ok(message) = self.queue.receiver.try_recv()
                 {
@@ -84,10 +91,13 @@ impl LaneWriter {
                     batch.push(&message);
                 }
             }
+
+            // The stream is flushed only if no further batch follows. A newer stream interrupts the
+            // write, which could hang for minutes on a dead connection.
             let is_queue_empty = self.queue.receiver.is_empty();
             tokio::select! {
                 biased;
-                next = self.streams.recv() => return next.map_or(WriterExit::Done, WriterExit::Move),
+                next = self.streams.recv() => return WriterExit::for_next_stream(next),
                 result = batch.write(stream, is_queue_empty) => if result.is_err() {
                     return WriterExit::Broken;
                 },
@@ -99,11 +109,20 @@ impl LaneWriter {
 /// Reason why a writer leaves a stream.
 enum WriterExit {
     /// Newer connection has an open stream.
-    Move((ConnectionId, Stream)),
+    Move(ConnectionId, Stream),
     /// Stream is broken.
     Broken,
     /// Queues or connections were dropped.
     Done,
+}
+
+impl WriterExit {
+    fn for_next_stream(next: Option<(ConnectionId, Stream)>) -> Self {
+        match next {
+            Some((connection, stream)) => Self::Move(connection, stream),
+            None => Self::Done,
+        }
+    }
 }
 
 /// Buffer of length-prefixed messages, of which the first `written` bytes are already on the
@@ -140,6 +159,7 @@ impl FrameBatch {
             }
             self.written += n;
         }
+
         self.bytes.clear();
         self.written = 0;
         if flush { stream.flush().await } else { Ok(()) }
@@ -147,26 +167,25 @@ impl FrameBatch {
 
     /// Drops completely written messages and restarts the partly written one (L2).
     fn rewind(&mut self) {
-        let mut rest = std::mem::take(&mut self.bytes);
-        let mut written = std::mem::take(&mut self.written);
-        while written > 0 {
-            let length = rest.get(..4).and_then(|head| head.try_into().ok());
-            let length = length.map_or(0, u32::from_be_bytes);
-            let frame_len = usize::try_from(length).unwrap_or(usize::MAX).saturating_add(4);
-            if written < frame_len {
+        while let Some(prefix) = self.bytes.first_chunk::<LENGTH_PREFIX_BYTES>() {
+            let length = usize::try_from(u32::from_be_bytes(*prefix)).unwrap_or(usize::MAX);
+            let frame_len = length.saturating_add(LENGTH_PREFIX_BYTES);
+            if self.written < frame_len {
                 break;
             }
-            rest.advance(frame_len.min(rest.len()));
-            written -= frame_len;
+
+            self.bytes.advance(frame_len.min(self.bytes.len()));
+            self.written -= frame_len;
         }
-        self.bytes = rest;
+
+        self.written = 0;
     }
 }
 
 /// Closes an abandoned stream, so that its reader ends at once.
 async fn close(mut stream: Stream) {
     // Dropping a stream that cannot be closed ends the stream as well.
-    drop(tokio::time::timeout(CLOSE_TIMEOUT, stream.close()).await);
+    let _ = tokio::time::timeout(CLOSE_TIMEOUT, stream.close()).await;
 }
 
 #[cfg(test)]

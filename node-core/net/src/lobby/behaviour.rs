@@ -1,4 +1,7 @@
-//! Protocols and transports of the lobby's swarm.
+//! Builds the libp2p swarm of the lobby, the network for discovery and joining.
+//!
+//! Anyone on the LAN may connect, so the swarm has tight limits and only two request-response
+//! protocols: one for the requests of nodes, and one for diagnostic checks.
 
 use libp2p::{
     Swarm,
@@ -40,6 +43,7 @@ pub(crate) fn swarm(key: &Keypair, scope: SourceScope) -> Result<Swarm<LobbyBeha
     let config = SwarmConfig::with_tokio_executor()
         .with_idle_connection_timeout(LOBBY_IDLE_TIMEOUT)
         .with_max_negotiating_inbound_streams(LOBBY_REQUESTS);
+
     transport::swarm(key, yamux, behaviour(scope), config)
         .map_err(|error| NetError::Setup { network: Network::Lobby, source: Box::new(error) })
 }
@@ -52,6 +56,7 @@ fn behaviour(scope: SourceScope) -> LobbyBehaviour {
     let requests = request_response::Config::default()
         .with_request_timeout(LOBBY_TIMEOUT)
         .with_max_concurrent_streams(LOBBY_REQUESTS);
+
     LobbyBehaviour {
         limits: connection_limits::Behaviour::new(limits),
         sources: SourceLimits::new(scope, LOBBY_PER_ADDRESS),

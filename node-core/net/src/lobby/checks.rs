@@ -1,5 +1,9 @@
 //! Checks between nodes in the lobby: reachability, clock offset and version.
 //!
+//! To diagnose its network, a node sends a *question* to the nodes that it knows, in one *round*.
+//! Each of them tries to connect to the asking node's lobby port (for discovery) and fabric port
+//! (for members), and replies with the result, its clock and its version.
+//!
 //! The answering node probes the two ports of the asking node only at the source address of the
 //! question. A node therefore cannot make its peers probe a third machine.
 
@@ -77,7 +81,8 @@ pub(crate) struct CheckReply {
 impl CheckQuestion {
     /// Creates a question without port probes.
     pub(crate) fn without_probes(instance: ProcessInstance) -> Self {
-        Self { lobby: 0, fabric: 0, instance: instance.number, up_ms: millis(instance.uptime()) }
+        let up_ms = instance.uptime().saturating_millis();
+        Self { lobby: 0, fabric: 0, instance: instance.number, up_ms }
     }
 }
 
@@ -97,6 +102,7 @@ pub(super) struct PeerChecks {
     rounds: BTreeMap<u64, CheckRound>,
     next_round: u64,
     active_probes: usize,
+    /// Time of the latest probe of each address, for the rate limit.
     last_probes: BTreeMap<IpAddr, Instant>,
     probes: TaskSet,
     probe_results: mpsc::Sender<ProbedQuestion>,
@@ -104,6 +110,7 @@ pub(super) struct PeerChecks {
     last_failed_dial: Option<(ConnectionId, Vec<IpAddr>)>,
 }
 
+/// Question that waits for its response.
 #[derive(Debug)]
 struct PendingCheck {
     node: NodeId,
@@ -118,6 +125,7 @@ struct PendingCheck {
 #[derive(Debug)]
 struct CheckRound {
     reply: oneshot::Sender<Vec<PeerCheck>>,
+    /// Number of questions without a result.
     pending: usize,
     results: Vec<PeerCheck>,
     deadline: Instant,
@@ -143,13 +151,13 @@ impl PeerChecks {
     /// Reserves a port probe for an address; returns `false` beyond the limits.
     fn try_reserve_probe(&mut self, ip: IpAddr) -> bool {
         self.last_probes.retain(|_, at| at.elapsed() < PORT_PROBE_INTERVAL);
-        let is_allowed =
-            self.active_probes < MAX_PORT_PROBES && !self.last_probes.contains_key(&ip);
-        if is_allowed {
-            self.last_probes.insert(ip, Instant::now());
-            self.active_probes += 1;
+        if self.active_probes >= MAX_PORT_PROBES || self.last_probes.contains_key(&ip) {
+            return false;
         }
-        is_allowed
+
+        self.last_probes.insert(ip, Instant::now());
+        self.active_probes += 1;
+        true
     }
 
     /// Records the result of a question, and closes its round if that was the last one.
@@ -157,6 +165,7 @@ impl PeerChecks {
         let Some((round_id, pending)) = self.pending.remove(&id) else { return };
         let result = result.map(|reply| pending.to_peer_answer(reply));
         let Some(round) = self.rounds.get_mut(&round_id) else { return };
+
         let (address, announced) = pending.addresses();
         round.results.push(PeerCheck { node: pending.node, address, announced, result });
         round.pending -= 1;
@@ -185,29 +194,22 @@ impl PeerChecks {
     fn close_round(&mut self, id: u64) {
         if let Some(round) = self.rounds.remove(&id) {
             // The requester may have given up.
-            drop(round.reply.send(round.results));
+            let _ = round.reply.send(round.results);
         }
     }
 
     /// Ends checks after their timeout; missing responses count as [`CheckFailure::Silent`].
     pub(super) fn expire_rounds(&mut self) {
         let now = Instant::now();
-        let expired_rounds: Vec<u64> = self
-            .rounds
-            .iter()
-            .filter(|(_, round)| round.deadline <= now)
-            .map(|(id, _)| *id)
-            .collect();
-        for id in expired_rounds {
-            let unanswered_requests: Vec<_> = self
-                .pending
-                .iter()
-                .filter(|(_, (round, _))| *round == id)
-                .map(|(id, _)| *id)
-                .collect();
-            for request in unanswered_requests {
-                self.finish_question(request, Err(CheckFailure::Silent));
+        let mut unanswered = Vec::new();
+        for (request, (round_id, _)) in &self.pending {
+            if self.rounds.get(round_id).is_some_and(|round| round.deadline <= now) {
+                unanswered.push(*request);
             }
+        }
+
+        for request in unanswered {
+            self.finish_question(request, Err(CheckFailure::Silent));
         }
     }
 }
@@ -216,20 +218,19 @@ impl PendingCheck {
     /// Returns the address at which the node was asked, and the one at which it announced itself.
     /// Prefers an address that is in both lists, and one that is not link-local.
     fn addresses(&self) -> (Option<IpAddr>, Option<IpAddr>) {
-        let best = |ips: &mut dyn Iterator<Item = &IpAddr>| {
-            // `false` precedes `true`, and of equal elements the first is the minimum.
-            ips.min_by_key(|ip| is_link_local(**ip)).copied()
-        };
-        let common_ip =
-            best(&mut self.addresses.iter().filter(|ip| self.announced_at.contains(ip)));
-        let asked_ip = common_ip.or_else(|| best(&mut self.addresses.iter()));
-        (asked_ip, common_ip.or_else(|| best(&mut self.announced_at.iter())))
+        let in_both = self.addresses.iter().filter(|ip| self.announced_at.contains(ip));
+        match preferred_ip(in_both) {
+            Some(ip) => (Some(ip), Some(ip)),
+            None => (preferred_ip(self.addresses.iter()), preferred_ip(self.announced_at.iter())),
+        }
     }
 
     fn to_peer_answer(&self, reply: CheckReply) -> PeerAnswer {
         // The peer read its clock about half a round trip ago.
-        let own_time_at_reply = clock::wall().0.saturating_sub(millis(self.sent_at.elapsed()) / 2);
+        let round_trip_ms = self.sent_at.elapsed().saturating_millis();
+        let own_time_at_reply = clock::wall().0.saturating_sub(round_trip_ms / 2);
         let clock_ms = i128::from(reply.now.0) - i128::from(own_time_at_reply);
+
         PeerAnswer {
             version: reply.version,
             clock_ms: i64::try_from(clock_ms).unwrap_or(i64::MAX),
@@ -252,11 +253,13 @@ impl Lobby {
         peers.extend(self.dials.targets.found_nodes());
         peers.extend(self.book.members());
         peers.remove(&self.node);
+
         let lobby = self.listening.iter().find_map(address::tcp_port).unwrap_or_default();
         let instance = self.checks.instance;
         let question =
             CheckQuestion { lobby, fabric: fabric_port, ..CheckQuestion::without_probes(instance) };
         let bytes = wire::encode(&question);
+
         let round = self.checks.next_round;
         self.checks.next_round += 1;
         let mut pending_count = 0;
@@ -268,10 +271,13 @@ impl Lobby {
                 // The member is known only from the fabric, and no address of its lobby is known.
                 continue;
             }
+
+            // The question uses an existing connection if there is one.
             let mut asked_ips = self.requests.addresses_of(peer);
             if asked_ips.is_empty() {
                 asked_ips = lobby_addresses.iter().filter_map(address::ip_of).collect();
             }
+
             let checks = &mut self.swarm.behaviour_mut().checks;
             let id = checks.send_request_with_addresses(&peer, bytes.clone(), lobby_addresses);
             let announced_at = announced_ips.remove(&node).unwrap_or_default();
@@ -280,6 +286,7 @@ impl Lobby {
             self.checks.pending.insert(id, (round, pending));
             pending_count += 1;
         }
+
         let deadline = Instant::now() + CHECK_TIMEOUT;
         self.checks.rounds.insert(
             round,
@@ -300,6 +307,7 @@ impl Lobby {
                     if let Some(ip) = self.requests.address_of(connection_id) {
                         self.checks.set_asked_addresses(request_id, vec![ip]);
                     }
+
                     let result = wire::decode(&response).map_err(|error| match error {
                         wire::DecodeError::Version(_) | wire::DecodeError::Unknown => {
                             CheckFailure::Version
@@ -318,6 +326,7 @@ impl Lobby {
                     let dialled_ips = dialled_ips.clone();
                     self.checks.set_asked_addresses(request_id, dialled_ips);
                 }
+
                 let failure = match &error {
                     OutboundFailure::DialFailure => CheckFailure::Unreachable,
                     OutboundFailure::UnsupportedProtocols => CheckFailure::Version,
@@ -344,20 +353,25 @@ impl Lobby {
             return;
         };
         let Ok(question) = wire::decode::<CheckQuestion>(question) else { return };
-        let ports = (question.lobby != 0 && question.fabric != 0)
-            .then_some((question.lobby, question.fabric));
-        let target = node_of(&peer).and_then(|node| self.probe_target(node, ip));
-        match (ports, target) {
-            (Some(ports), Some(target)) if self.checks.try_reserve_probe(ip) => {
-                let result_sender = self.checks.probe_results.clone();
-                self.checks.probes.spawn(async move {
-                    let reached =
-                        tokio::join!(probe_port(target, ports.0), probe_port(target, ports.1));
-                    // Sending fails only after the lobby has stopped.
-                    drop(result_sender.send(ProbedQuestion { channel, reached }).await);
-                });
-            }
-            _ => self.reply(channel, None),
+
+        let wants_probes = question.lobby != 0 && question.fabric != 0;
+        if wants_probes
+            && let Some(node) = node_of(&peer)
+            && let Some(target) = self.probe_target(node, ip)
+            && self.checks.try_reserve_probe(ip)
+        {
+            // The probes take up to a second, so `on_probe_result` sends the reply later.
+            let result_sender = self.checks.probe_results.clone();
+            self.checks.probes.spawn(async move {
+                let lobby = probe_port(target, question.lobby);
+                let fabric = probe_port(target, question.fabric);
+                let reached = tokio::join!(lobby, fabric);
+
+                // Sending fails only after the lobby has stopped.
+                let _ = result_sender.send(ProbedQuestion { channel, reached }).await;
+            });
+        } else {
+            self.reply(channel, None);
         }
     }
 
@@ -367,6 +381,7 @@ impl Lobby {
         if !is_link_local(ip) {
             return Some(SocketAddr::new(ip, 0));
         }
+
         let lobby_addresses = self.book.lobby(node);
         lobby_addresses
             .iter()
@@ -387,11 +402,12 @@ impl Lobby {
         let instance = self.checks.instance;
         let reply = CheckReply {
             instance: instance.number,
-            up_ms: millis(instance.uptime()),
+            up_ms: instance.uptime().saturating_millis(),
             now: clock::wall(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
             reached,
         };
+
         let bytes = wire::encode(&reply);
         if self.swarm.behaviour_mut().checks.send_response(channel, bytes).is_err() {
             tracing::debug!("requester is no longer waiting");
@@ -399,6 +415,7 @@ impl Lobby {
     }
 }
 
+/// Tries to open a TCP connection to `port` at the address of `target`.
 async fn probe_port(mut target: SocketAddr, port: u16) -> ProbeResult {
     target.set_port(port);
     match tokio::time::timeout(PORT_PROBE_TIMEOUT, TcpStream::connect(target)).await {
@@ -410,8 +427,9 @@ async fn probe_port(mut target: SocketAddr, port: u16) -> ProbeResult {
     }
 }
 
-fn millis(time: Duration) -> u64 {
-    time.saturating_millis()
+/// Returns the first address that is not link-local, or else the first address.
+fn preferred_ip<'a>(ips: impl Iterator<Item = &'a IpAddr>) -> Option<IpAddr> {
+    ips.copied().min_by_key(|ip| is_link_local(*ip))
 }
 
 #[cfg(test)]

@@ -59,12 +59,16 @@ impl request_response::Codec for LobbyCodec {
     }
 }
 
+/// Reads one message, which ends with its stream.
 async fn read<T: AsyncRead + Unpin + Send>(io: &mut T) -> io::Result<Vec<u8>> {
     let limit = u64::try_from(MAX_LOBBY_MESSAGE).unwrap_or(u64::MAX);
     let mut bytes = Vec::new();
+
+    // One extra byte is enough to detect a message that exceeds the limit.
     io.take(limit + 1).read_to_end(&mut bytes).await?;
     if bytes.len() > MAX_LOBBY_MESSAGE {
         return Err(io::Error::new(io::ErrorKind::InvalidData, "a lobby message is too long"));
     }
+
     Ok(bytes)
 }

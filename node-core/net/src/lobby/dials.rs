@@ -1,4 +1,8 @@
 //! Dial attempts that determine the node at an address.
+//!
+//! An attempt starts when a discovery *target* (a place where a node may be) is due, or when a
+//! person types an address. It dials all addresses in parallel, and the first handshake reveals the
+//! id of the node. The attempt fails once its last dial has failed.
 
 use std::{collections::BTreeMap, net::SocketAddr, time::Instant};
 
@@ -20,7 +24,7 @@ use tokio::sync::{mpsc, oneshot};
 use super::{
     Lobby,
     requests::RequestOrigin,
-    targets::{SearchPlace, TargetId, Targets},
+    targets::{DueTarget, SearchPlace, TargetId, Targets},
 };
 use crate::{
     address::{self, TypedAddress},
@@ -51,6 +55,7 @@ pub(super) struct DialAttempts {
     /// Description of this node, sent to addresses typed by a person.
     pub(super) hello: Option<Hello>,
     attempts: BTreeMap<DialId, DialAttempt>,
+    /// Attempt to which each dial in progress belongs.
     connections: BTreeMap<ConnectionId, DialId>,
     next_id: u64,
     resolved: mpsc::Sender<Resolved>,
@@ -62,7 +67,9 @@ pub(super) struct DialAttempts {
 #[derive(Debug)]
 struct DialAttempt {
     purpose: DialPurpose,
+    /// Number of dials that have not failed yet.
     open_dials: usize,
+    /// Latest failure, which is reported if no dial succeeds.
     failure: DialAddressError,
 }
 
@@ -78,24 +85,23 @@ impl DialAttempts {
     /// Creates the dial attempts for `targets`, and the queue of resolved addresses.
     pub(super) fn new(targets: Targets) -> (Self, mpsc::Receiver<Resolved>) {
         let (resolved, receiver) = mpsc::channel(MAX_DIALS);
-        let tasks = TaskSet::default();
-        (
-            Self {
-                targets,
-                hello: None,
-                attempts: BTreeMap::new(),
-                connections: BTreeMap::new(),
-                next_id: 1,
-                resolved,
-                tasks,
-            },
-            receiver,
-        )
+        let attempts = Self {
+            targets,
+            hello: None,
+            attempts: BTreeMap::new(),
+            connections: BTreeMap::new(),
+            next_id: 1,
+            resolved,
+            tasks: TaskSet::default(),
+        };
+
+        (attempts, receiver)
     }
 
     fn begin(&mut self, purpose: DialPurpose) -> DialId {
         let id = DialId(self.next_id);
         self.next_id += 1;
+
         let failure = DialAddressError::Unreachable;
         self.attempts.insert(id, DialAttempt { purpose, open_dials: 0, failure });
         id
@@ -107,7 +113,7 @@ impl DialAttempts {
         self.tasks.spawn(async move {
             let addresses = typed.resolve().await;
             // Sending fails only after the lobby has stopped.
-            drop(resolved.send(Resolved { target, addresses }).await);
+            let _ = resolved.send(Resolved { target, addresses }).await;
         });
     }
 }
@@ -118,13 +124,16 @@ impl Lobby {
         let now = Instant::now();
         let table = &self.table;
         let due_targets = self.dials.targets.take_due(now, |node| table.contains(node));
-        for (target, place, node) in due_targets {
+
+        for DueTarget { id: target, place, node } in due_targets {
+            // An open connection already shows that the expected node is there.
             if let Some(node) = node
                 && peer_of(node).is_some_and(|peer| self.swarm.is_connected(&peer))
             {
                 self.on_target_found(target, node);
                 continue;
             }
+
             match place {
                 SearchPlace::Address { typed, .. } => self.dials.resolve(target, typed),
                 SearchPlace::Dns { address, .. } => {
@@ -163,28 +172,37 @@ impl Lobby {
     fn dial_target(&mut self, target: TargetId, node: NodeId, addresses: Vec<Multiaddr>) {
         let addresses = address::dialable_addresses(addresses, &self.listening);
         let attempt = self.dials.begin(DialPurpose::Search(target));
-        let dial = peer_of(node).filter(|_| !addresses.is_empty()).map(|peer| {
-            let dial = DialOpts::peer_id(peer).condition(PeerCondition::NotDialing);
-            dial.addresses(addresses).build()
-        });
-        self.dial_all(attempt, dial);
+
+        match peer_of(node) {
+            Some(peer) if !addresses.is_empty() => {
+                let dial = DialOpts::peer_id(peer)
+                    .condition(PeerCondition::NotDialing)
+                    .addresses(addresses)
+                    .build();
+                self.dial_all(attempt, [dial]);
+            }
+            _ => self.end_if_failed(attempt),
+        }
     }
 
     /// Dials addresses without an expected node.
     fn dial_unknown_peers(&mut self, attempt: DialId, addresses: &[Multiaddr]) {
-        let dials =
-            addresses.iter().take(MAX_DIAL_ADDRESSES).map(|address| {
-                match address::peer_in(address) {
-                    Some(peer) => DialOpts::peer_id(peer)
-                        .condition(PeerCondition::Always)
-                        .addresses(vec![address.clone()])
-                        .build(),
-                    None => DialOpts::unknown_peer_id().address(address.clone()).build(),
-                }
-            });
-        self.dial_all(attempt, dials.collect::<Vec<_>>());
+        let mut dials = Vec::new();
+        for address in addresses.iter().take(MAX_DIAL_ADDRESSES) {
+            let dial = match address::peer_in(address) {
+                Some(peer) => DialOpts::peer_id(peer)
+                    .condition(PeerCondition::Always)
+                    .addresses(vec![address.clone()])
+                    .build(),
+                None => DialOpts::unknown_peer_id().address(address.clone()).build(),
+            };
+            dials.push(dial);
+        }
+
+        self.dial_all(attempt, dials);
     }
 
+    /// Starts the dials of an attempt. The attempt fails at once if none of them starts.
     fn dial_all(&mut self, id: DialId, dials: impl IntoIterator<Item = DialOpts>) {
         for dial in dials {
             let connection = dial.connection_id();
@@ -198,6 +216,7 @@ impl Lobby {
                 Err(error) => attempt.failure = dial_error(&error),
             }
         }
+
         self.end_if_failed(id);
     }
 
@@ -212,18 +231,21 @@ impl Lobby {
         let Some(node) = node else {
             return self.fail_dial(id, DialAddressError::NotCovey);
         };
-        self.book.add_lobby_addresses(
-            node,
-            AddressOrigin::Reached,
-            vec![address::without_peer(remote_address)],
-        );
-        let Some(attempt) = self.dials.attempts.get_mut(&id) else { return };
-        match (&attempt.purpose, peer_of(node), &self.dials.hello) {
-            (DialPurpose::Person(_), Some(peer), Some(hello)) => {
-                let hello = LobbyRequest::Hello(hello.clone());
-                self.send_request(peer, RequestOrigin::Person(id, node), &hello);
-            }
-            _ => self.on_dial_completed(id, node),
+
+        let reached = vec![address::without_peer(remote_address)];
+        self.book.add_lobby_addresses(node, AddressOrigin::Reached, reached);
+
+        // A faster dial may have completed the attempt already.
+        let Some(attempt) = self.dials.attempts.get(&id) else { return };
+        if matches!(attempt.purpose, DialPurpose::Person(_))
+            && let Some(peer) = peer_of(node)
+            && let Some(hello) = &self.dials.hello
+        {
+            // The attempt continues in `on_hello`.
+            let hello = LobbyRequest::Hello(hello.clone());
+            self.send_request(peer, RequestOrigin::Person(id, node), &hello);
+        } else {
+            self.on_dial_completed(id, node);
         }
     }
 
@@ -238,24 +260,25 @@ impl Lobby {
     }
 
     pub(super) fn on_dial_failed(&mut self, connection: ConnectionId, error: &DialError) {
-        if let Some(id) = self.dials.connections.remove(&connection) {
-            tracing::debug!(%error, "nobody opened");
-            if let DialError::LocalPeerId { address } = error {
-                self.report_duplicate_identity(address);
-            }
-            self.fail_dial(id, dial_error(error));
+        let Some(id) = self.dials.connections.remove(&connection) else { return };
+        tracing::debug!(%error, "lobby dial failed");
+
+        if let DialError::LocalPeerId { address } = error {
+            self.report_duplicate_identity(address);
         }
+        self.fail_dial(id, dial_error(error));
     }
 
     fn on_dial_completed(&mut self, id: DialId, node: NodeId) {
-        match self.dials.attempts.remove(&id).map(|attempt| attempt.purpose) {
-            Some(DialPurpose::Search(target)) => self.on_target_found(target, node),
-            Some(DialPurpose::Person(reply)) => {
+        let Some(attempt) = self.dials.attempts.remove(&id) else { return };
+
+        match attempt.purpose {
+            DialPurpose::Search(target) => self.on_target_found(target, node),
+            DialPurpose::Person(reply) => {
                 self.report_found(node, DiscoveryMethod::Address);
                 // The person may have given up.
-                drop(reply.send(Ok(node)));
+                let _ = reply.send(Ok(node));
             }
-            None => {}
         }
     }
 
@@ -267,19 +290,19 @@ impl Lobby {
         }
     }
 
+    /// Ends an attempt with its latest failure, unless one of its dials is still in progress.
     fn end_if_failed(&mut self, id: DialId) {
-        if self.dials.attempts.get(&id).is_none_or(|attempt| attempt.open_dials > 0) {
+        if self.dials.attempts.get(&id).is_some_and(|attempt| attempt.open_dials > 0) {
             return;
         }
-        match self.dials.attempts.remove(&id) {
-            Some(DialAttempt { purpose: DialPurpose::Search(target), failure, .. }) => {
-                self.on_target_failed(target, &failure);
-            }
-            Some(DialAttempt { purpose: DialPurpose::Person(reply), failure, .. }) => {
+        let Some(attempt) = self.dials.attempts.remove(&id) else { return };
+
+        match attempt.purpose {
+            DialPurpose::Search(target) => self.on_target_failed(target, &attempt.failure),
+            DialPurpose::Person(reply) => {
                 // The person may have given up.
-                drop(reply.send(Err(failure)));
+                let _ = reply.send(Err(attempt.failure));
             }
-            None => {}
         }
     }
 
@@ -294,26 +317,26 @@ impl Lobby {
             return;
         };
         tracing::debug!(?place, %failure, "dial attempt found no node");
-        if let (SearchPlace::SameMachine { file, .. }, DialAddressError::Refused) = (place, failure)
+
+        // An instance that no longer listens has ended without removing its address file.
+        if let SearchPlace::SameMachine { file, .. } = place
+            && *failure == DialAddressError::Refused
         {
             self.dials.tasks.spawn(same_machine::remove_stale(file.clone()));
         }
     }
-}
 
-impl Lobby {
     /// Reports a suspected duplicate identity if a peer with this node's key is at an address of
     /// another machine.
     pub(super) fn report_duplicate_identity(&self, address: &Multiaddr) {
-        let (Some(ip), Some(port)) = (address::ip_of(address), address::tcp_port(address)) else {
-            return;
-        };
+        let Some(ip) = address::ip_of(address) else { return };
+        let Some(port) = address::tcp_port(address) else { return };
         let is_own_address = ip.is_loopback()
             || self.listening.iter().any(|listening| address::ip_of(listening) == Some(ip));
+
         if !is_own_address {
             // A full queue already holds a sighting.
-            let _full =
-                self.sightings.try_send(DuplicateSighting { lobby: SocketAddr::new(ip, port) });
+            let _ = self.sightings.try_send(DuplicateSighting { lobby: SocketAddr::new(ip, port) });
         }
     }
 }
@@ -324,6 +347,7 @@ fn dial_error(error: &DialError) -> DialAddressError {
     if matches!(error, DialError::LocalPeerId { .. } | DialError::NoAddresses) {
         return DialAddressError::Itself;
     }
+
     match failure_of(error) {
         DialFailure::Refused => DialAddressError::Refused,
         DialFailure::Unreachable => DialAddressError::Unreachable,

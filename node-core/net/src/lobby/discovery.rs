@@ -1,4 +1,8 @@
 //! Configured places to search for nodes, and the rate of discovery reports to the driver.
+//!
+//! Apart from listening to multicast, a node looks for others at configured addresses and DNS
+//! names, in its address book, and on its own machine. Every node that it finds is reported
+//! periodically to the *driver*, the node's event loop, for as long as it is present.
 
 use std::{
     collections::BTreeMap,
@@ -50,13 +54,21 @@ pub(crate) struct Search {
     places: Vec<SearchPlace>,
     /// DNS names to look up.
     pub(crate) names: Vec<DnsName>,
-    /// Invalid settings with their errors.
-    pub(super) invalid_settings: Vec<(SourceKind, String, DialAddressError)>,
+    pub(super) invalid_settings: Vec<InvalidSetting>,
     /// Set if multicast discovery is on.
     pub(super) mdns: bool,
     /// Folder of this machine's instances, if enabled.
     pub(super) same_machine: Option<String>,
+    /// Error of the latest attempt to read that folder.
     pub(super) same_machine_error: Option<String>,
+}
+
+/// Configured address or DNS name that cannot be parsed; kept for the diagnosis.
+#[derive(Debug)]
+pub(super) struct InvalidSetting {
+    pub(super) kind: SourceKind,
+    pub(super) text: String,
+    pub(super) error: DialAddressError,
 }
 
 impl Search {
@@ -64,6 +76,7 @@ impl Search {
     pub(crate) fn new(config: &NetConfig, own_id: NodeId) -> Self {
         let folder = config.same_machine.as_ref().map(|folder| folder.display().to_string());
         let mut search = Self { same_machine: folder, mdns: config.mdns, ..Self::default() };
+
         for text in &config.static_addresses {
             match TypedAddress::parse(text) {
                 Ok(typed) => {
@@ -72,12 +85,14 @@ impl Search {
                 Err(error) => search.record_invalid_setting(SourceKind::Address, text, error),
             }
         }
+
         for text in &config.dns_names {
             match DnsName::parse(text) {
                 Ok(name) => search.names.push(name),
                 Err(error) => search.record_invalid_setting(SourceKind::Dns, text, error),
             }
         }
+
         let known_nodes =
             config.address_book.iter().map(|peer| peer.node).filter(|node| *node != own_id);
         search.places.extend(known_nodes.map(SearchPlace::Book));
@@ -87,15 +102,17 @@ impl Search {
     /// Records an invalid setting; the node starts nevertheless.
     fn record_invalid_setting(&mut self, kind: SourceKind, text: &str, error: DialAddressError) {
         tracing::warn!(%error, "ignoring an invalid discovery setting");
-        self.invalid_settings.push((kind, text.to_owned(), error));
+        self.invalid_settings.push(InvalidSetting { kind, text: text.to_owned(), error });
     }
 
+    /// Moves the configured places into a new set of targets, all of which are due at once.
     pub(super) fn targets(&mut self, now: Instant) -> Targets {
         let mut targets = Targets::default();
         targets.names = self.names.iter().map(|name| (Arc::clone(&name.text), None)).collect();
         for place in std::mem::take(&mut self.places) {
             targets.add(place, now);
         }
+
         targets
     }
 }
@@ -106,8 +123,9 @@ impl Discovery {
         let now = Instant::now();
         self.unsupported_peers
             .retain(|_, at| now.saturating_duration_since(*at) < UNSUPPORTED_PEER_TTL);
-        if let Some(node) =
-            node_of(&peer).filter(|_| self.unsupported_peers.len() < MAX_UNSUPPORTED_PEERS)
+
+        if self.unsupported_peers.len() < MAX_UNSUPPORTED_PEERS
+            && let Some(node) = node_of(&peer)
         {
             self.unsupported_peers.insert(node, now);
         }
@@ -115,10 +133,9 @@ impl Discovery {
 
     /// Returns the nodes that recently used an unsupported version.
     pub(super) fn other_versions(&self) -> Vec<NodeId> {
-        let is_recent = |at: &Instant| at.elapsed() < UNSUPPORTED_PEER_TTL;
         self.unsupported_peers
             .iter()
-            .filter(|(_, at)| is_recent(at))
+            .filter(|(_, at)| at.elapsed() < UNSUPPORTED_PEER_TTL)
             .map(|(node, _)| *node)
             .collect()
     }
@@ -129,6 +146,7 @@ impl Discovery {
         if self.next_reports.contains_key(&node) || self.next_reports.len() >= MAX_KNOWN_NODES {
             return false;
         }
+
         self.next_reports.insert(node, now + FOUND_INTERVAL);
         true
     }

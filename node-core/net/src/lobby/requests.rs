@@ -1,4 +1,9 @@
 //! Lobby requests in both directions.
+//!
+//! The lobby (the network for discovery and joining) does not interpret requests. It passes each
+//! incoming request to the *driver*, the node's event loop, with a *ticket* by which the driver
+//! later answers it. Outgoing requests carry a ticket of the driver, under which their result is
+//! reported.
 
 use std::{collections::BTreeMap, net::IpAddr, time::Instant};
 
@@ -88,7 +93,7 @@ impl LobbyRequests {
     /// `None` if the request exceeds the limits.
     pub(super) fn admit_request(&mut self, connection: ConnectionId) -> Option<IpAddr> {
         let address = self.address_of(connection)?;
-        self.rates.take(address, Instant::now()).then_some(address)
+        if self.rates.take(address, Instant::now()) { Some(address) } else { None }
     }
 
     /// Removes requests whose stream has closed.
@@ -106,6 +111,7 @@ impl Lobby {
         if self.requests.outstanding.len() >= MAX_OUTSTANDING_REQUESTS {
             return self.report_result(ticket, Err(LobbyFailure::Timeout));
         }
+
         self.send_request(peer, RequestOrigin::Driver(ticket), request);
     }
 
@@ -118,6 +124,7 @@ impl Lobby {
     ) {
         let known_addresses = node_of(&peer).map(|node| self.book.lobby(node)).unwrap_or_default();
         let addresses = address::dialable_addresses(known_addresses, &self.listening);
+
         let bytes = wire::encode(request);
         let requests = &mut self.swarm.behaviour_mut().requests;
         let id = requests.send_request_with_addresses(&peer, bytes, addresses);
@@ -136,6 +143,7 @@ impl Lobby {
         if bytes.len() > MAX_LOBBY_MESSAGE {
             tracing::warn!(bytes = bytes.len(), "lobby answer too long to be read");
         }
+
         if self.swarm.behaviour_mut().requests.send_response(channel, bytes).is_err() {
             tracing::debug!("lobby requester is no longer waiting");
         }
@@ -148,18 +156,10 @@ impl Lobby {
                     self.on_request(peer, connection_id, &request, channel);
                 }
                 Message::Response { request_id, response } => {
-                    let result = wire::decode(&response);
-                    let is_version_refused =
-                        matches!(&result, Ok(LobbyAnswer::Refused(Refusal::Version)));
-                    if is_version_refused || matches!(result, Err(Version(_) | Unknown)) {
+                    let result = decode_answer(&response);
+                    if matches!(result, Ok(LobbyAnswer::Refused(Refusal::Version))) {
                         self.discovery.record_unsupported_peer(peer);
                     }
-                    let result = result.or_else(|error| match error {
-                        Version(_) | Unknown => Ok(LobbyAnswer::Refused(Refusal::Version)),
-                        // The peer closed the stream without a response, as after a timeout.
-                        wire::DecodeError::Empty => Err(LobbyFailure::Timeout),
-                        wire::DecodeError::Malformed => Err(LobbyFailure::Malformed),
-                    });
                     self.on_answer(request_id, result);
                 }
             },
@@ -174,7 +174,10 @@ impl Lobby {
                     }
                 };
                 tracing::debug!(%peer, %error, "lobby request failed");
-                if let (Some(node), true) = (node_of(&peer), failure != LobbyFailure::Malformed) {
+
+                if failure != LobbyFailure::Malformed
+                    && let Some(node) = node_of(&peer)
+                {
                     self.discovery.report_soon(node, Instant::now());
                 }
                 if failure == LobbyFailure::Timeout {
@@ -182,6 +185,7 @@ impl Lobby {
                     // connection.
                     self.swarm.close_connection(connection_id);
                 }
+
                 self.on_answer(request_id, Err(failure));
             }
             Event::InboundFailure { peer, error, .. } => {
@@ -201,10 +205,11 @@ impl Lobby {
         channel: ResponseChannel<Vec<u8>>,
     ) {
         let source = self.requests.admit_request(connection);
-        let Some((from, source)) = node_of(&peer).zip(source) else {
+        let (Some(from), Some(source)) = (node_of(&peer), source) else {
             tracing::debug!(%peer, "lobby request dropped");
             return;
         };
+
         let request = match wire::decode(request) {
             Ok(request) => request,
             Err(Version(_) | Unknown) => {
@@ -216,6 +221,7 @@ impl Lobby {
                 return;
             }
         };
+
         let ticket = Ticket(self.requests.next_ticket);
         let has_room = self.requests.unanswered.len() < MAX_UNANSWERED_REQUESTS;
         if has_room && self.outbox.offer(Input::LobbyAsked { from, source, ticket, request }) {
@@ -226,6 +232,7 @@ impl Lobby {
         }
     }
 
+    /// Passes the result of an outgoing request to its origin.
     fn on_answer(&mut self, id: OutboundRequestId, result: Result<LobbyAnswer, LobbyFailure>) {
         match self.requests.outstanding.remove(&id) {
             Some(RequestOrigin::Driver(ticket)) => self.report_result(ticket, result),
@@ -236,5 +243,16 @@ impl Lobby {
 
     fn report_result(&mut self, ticket: Ticket, result: Result<LobbyAnswer, LobbyFailure>) {
         self.outbox.send(Input::LobbyAnswered { ticket, result });
+    }
+}
+
+/// Decodes a response. A response of an unsupported version counts as a refusal for that reason.
+fn decode_answer(bytes: &[u8]) -> Result<LobbyAnswer, LobbyFailure> {
+    match wire::decode(bytes) {
+        Ok(answer) => Ok(answer),
+        Err(Version(_) | Unknown) => Ok(LobbyAnswer::Refused(Refusal::Version)),
+        // The peer closed the stream without a response, as after a timeout.
+        Err(wire::DecodeError::Empty) => Err(LobbyFailure::Timeout),
+        Err(wire::DecodeError::Malformed) => Err(LobbyFailure::Malformed),
     }
 }

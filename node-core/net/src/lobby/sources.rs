@@ -1,4 +1,7 @@
-//! State of the discovery sources in the lobby.
+//! Reports on the discovery sources, for a person who wonders why nodes do not find each other.
+//!
+//! A *source* is one way to find nodes, such as multicast or a DNS name. Most sources yield several
+//! *targets* to dial, and their report summarises the latest attempt at each target.
 
 use std::{sync::Arc, time::Instant};
 
@@ -18,6 +21,7 @@ impl Lobby {
     pub(super) fn source_reports(&self) -> Vec<SourceReport> {
         let mut reports =
             vec![self.mdns_report(), self.same_machine_report(), self.address_book_report()];
+
         let targets = &self.dials.targets;
         for target in targets.targets.values() {
             if let SearchPlace::Address { text, .. } = &target.place {
@@ -25,12 +29,11 @@ impl Lobby {
             }
         }
         reports.extend(targets.names.keys().map(|name| self.dns_report(name)));
-        reports.extend(self.search.invalid_settings.iter().map(|(kind, text, error)| {
-            SourceReport {
-                error: Some(error.to_string()),
-                ..source_report(*kind, text, SourceState::Failing)
-            }
-        }));
+
+        for setting in &self.search.invalid_settings {
+            reports.push(failure_report(setting.kind, &setting.text, setting.error.to_string()));
+        }
+
         reports
     }
 
@@ -40,11 +43,9 @@ impl Lobby {
             return source_report(kind, "", SourceState::Off);
         }
         if let Some(error) = self.beacons.fault() {
-            return SourceReport {
-                error: Some(error),
-                ..source_report(kind, "", SourceState::Failing)
-            };
+            return failure_report(kind, "", error);
         }
+
         let found = count(self.beacons.present().len());
         let state = if found > 0 { SourceState::Found } else { SourceState::NoneFound };
         let tried_ms_ago = ms_ago(self.beacons.last_sent());
@@ -56,69 +57,84 @@ impl Lobby {
             return source_report(SourceKind::SameMachine, "", SourceState::Off);
         };
         if let Some(error) = self.search.same_machine_error.clone() {
-            let report = source_report(SourceKind::SameMachine, folder, SourceState::Failing);
-            return SourceReport { error: Some(error), ..report };
+            return failure_report(SourceKind::SameMachine, folder, error);
         }
-        let is_same_machine =
-            |target: &&Target| matches!(target.place, SearchPlace::SameMachine { .. });
-        let targets: Vec<_> = self.dials.targets.targets.values().filter(is_same_machine).collect();
-        // The folder is polled continuously, and an empty folder is not a failure.
-        let report = summarise(SourceKind::SameMachine, folder, &targets);
-        let is_empty = report.state == SourceState::Searching && targets.is_empty();
-        let state = if is_empty { SourceState::NoneFound } else { report.state };
-        SourceReport { state, ..report }
+
+        let targets = self.targets_at(|place| matches!(place, SearchPlace::SameMachine { .. }));
+        if targets.is_empty() {
+            // The folder is polled continuously, and an empty folder is not a failure.
+            return source_report(SourceKind::SameMachine, folder, SourceState::NoneFound);
+        }
+
+        summarise(SourceKind::SameMachine, folder, &targets)
     }
 
     fn address_book_report(&self) -> SourceReport {
-        let is_from_book = |target: &&Target| matches!(target.place, SearchPlace::Book(_));
-        let targets: Vec<_> = self.dials.targets.targets.values().filter(is_from_book).collect();
-        let report = summarise(SourceKind::AddressBook, "", &targets);
-        let state = if targets.is_empty() { SourceState::NoneFound } else { report.state };
-        SourceReport { state, ..report }
+        let targets = self.targets_at(|place| matches!(place, SearchPlace::Book(_)));
+        if targets.is_empty() {
+            return source_report(SourceKind::AddressBook, "", SourceState::NoneFound);
+        }
+
+        summarise(SourceKind::AddressBook, "", &targets)
     }
 
     fn dns_report(&self, name: &Arc<str>) -> SourceReport {
-        let targets = &self.dials.targets;
-        let Some(Some((at, outcome))) = targets.names.get(name) else {
+        let Some(Some(lookup)) = self.dials.targets.names.get(name) else {
             return source_report(SourceKind::Dns, name, SourceState::Searching);
         };
-        let is_from_name = |target: &&Target| matches!(&target.place, SearchPlace::Dns { name: source, .. } if source == name);
-        let name_targets: Vec<_> = targets.targets.values().filter(is_from_name).collect();
-        let report = summarise(SourceKind::Dns, name, &name_targets);
-        let tried_ms_ago = ms_ago(Some(*at));
-        match outcome {
-            Err(error) => SourceReport {
-                state: SourceState::Failing,
-                error: Some(error.to_string()),
-                tried_ms_ago,
-                ..report
-            },
-            Ok(_) => SourceReport { tried_ms_ago, ..report },
+
+        let targets = self.targets_at(|place| match place {
+            SearchPlace::Dns { name: source, .. } => source == name,
+            _ => false,
+        });
+        let mut report = summarise(SourceKind::Dns, name, &targets);
+
+        // The lookup takes precedence over the dials, whose addresses may be from an older lookup.
+        report.tried_ms_ago = ms_ago(Some(lookup.at));
+        if let Some(error) = &lookup.error {
+            report.state = SourceState::Failing;
+            report.error = Some(error.to_string());
         }
+
+        report
+    }
+
+    /// Returns the targets whose place satisfies `predicate`.
+    fn targets_at(&self, predicate: impl Fn(&SearchPlace) -> bool) -> Vec<&Target> {
+        self.dials.targets.targets.values().filter(|target| predicate(&target.place)).collect()
     }
 }
 
 /// Summarises several targets in one report, whose state is `Found` if a node is at any of them.
 fn summarise(kind: SourceKind, text: &str, targets: &[&Target]) -> SourceReport {
-    let attempts = targets.iter().filter_map(|target| target.last_attempt.as_ref());
-    let failures = attempts.clone().filter_map(|(_, failure)| failure.as_ref());
-    let found = count(targets.iter().filter(|target| target.has_found_node()).count());
-    let error = failures.clone().find(|failure| **failure != DialAddressError::Itself);
-    let state = if found > 0 {
-        SourceState::Found
-    } else if error.is_some() {
-        SourceState::Failing
-    } else if failures.clone().next().is_some() {
-        SourceState::OnlySelf
-    } else {
-        SourceState::Searching
-    };
-    SourceReport {
-        tried_ms_ago: ms_ago(attempts.map(|(at, _)| *at).max()),
-        found,
-        error: error.filter(|_| found == 0).map(ToString::to_string),
-        ..source_report(kind, text, state)
+    let mut found = 0;
+    let mut found_self = false;
+    let mut first_error = None;
+    let mut last_tried = None;
+    for attempt in targets.iter().filter_map(|target| target.last_attempt.as_ref()) {
+        last_tried = last_tried.max(Some(attempt.at));
+        match &attempt.error {
+            None => found += 1,
+            Some(DialAddressError::Itself) => found_self = true,
+            Some(error) => first_error = first_error.or(Some(error)),
+        }
     }
+
+    let report = if found > 0 {
+        source_report(kind, text, SourceState::Found)
+    } else if let Some(error) = first_error {
+        failure_report(kind, text, error.to_string())
+    } else if found_self {
+        source_report(kind, text, SourceState::OnlySelf)
+    } else {
+        source_report(kind, text, SourceState::Searching)
+    };
+
+    SourceReport { tried_ms_ago: ms_ago(last_tried), found: count(found), ..report }
+}
+
+fn failure_report(kind: SourceKind, target: &str, error: String) -> SourceReport {
+    SourceReport { error: Some(error), ..source_report(kind, target, SourceState::Failing) }
 }
 
 fn source_report(kind: SourceKind, target: &str, state: SourceState) -> SourceReport {

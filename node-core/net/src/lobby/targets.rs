@@ -1,4 +1,7 @@
 //! Discovery targets: places where a node may be, and the schedule of dial attempts.
+//!
+//! A target at which a node was found is visited again at a fixed interval, and any other target
+//! with exponential back-off. This module only keeps the schedule; `dials` makes the connections.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -36,35 +39,51 @@ pub(super) enum SearchPlace {
     SameMachine { node: NodeId, addresses: Vec<Multiaddr>, file: PathBuf },
 }
 
-/// Time and result of a DNS lookup: the number of addresses or the error.
-type LookupResult = (Instant, Result<usize, DnsError>);
+/// Time and outcome of a dial attempt or a DNS lookup.
+#[derive(Debug)]
+pub(super) struct LastAttempt<E> {
+    pub(super) at: Instant,
+    /// `None` if the attempt succeeded.
+    pub(super) error: Option<E>,
+}
+
+/// Target that has to be dialled now.
+#[derive(Debug)]
+pub(super) struct DueTarget {
+    pub(super) id: TargetId,
+    pub(super) place: SearchPlace,
+    /// Node that is expected at the target, if known.
+    pub(super) node: Option<NodeId>,
+}
 
 /// Discovery targets, and the DNS names from which some of them come.
 #[derive(Debug, Default)]
 pub(super) struct Targets {
     pub(super) targets: BTreeMap<TargetId, Target>,
-    /// Last lookup of each DNS name.
-    pub(super) names: BTreeMap<Arc<str>, Option<LookupResult>>,
+    /// Last lookup of each DNS name; `None` before the first lookup.
+    pub(super) names: BTreeMap<Arc<str>, Option<LastAttempt<DnsError>>>,
     next_id: u64,
 }
 
+/// Place to search, with its schedule.
 #[derive(Debug)]
 pub(super) struct Target {
     pub(super) place: SearchPlace,
     /// Node last found or expected at the target.
     pub(super) node: Option<NodeId>,
-    /// Time of the last attempt, and its error; no error means that a node was found.
-    pub(super) last_attempt: Option<(Instant, Option<DialAddressError>)>,
+    pub(super) last_attempt: Option<LastAttempt<DialAddressError>>,
     /// Time of the next attempt.
     next: Instant,
+    /// Pause after the next failure.
     backoff: Duration,
+    /// Whether an attempt is in progress.
     is_dialled: bool,
 }
 
 impl Target {
     /// Returns `true` if the last attempt found a node.
     pub(super) fn has_found_node(&self) -> bool {
-        matches!(self.last_attempt, Some((_, None)))
+        self.last_attempt.as_ref().is_some_and(|attempt| attempt.error.is_none())
     }
 }
 
@@ -90,8 +109,16 @@ impl Targets {
         let backoff = DIAL_BACKOFF_MIN;
         let target =
             Target { place, node, last_attempt: None, next: now, backoff, is_dialled: false };
+
         self.targets.insert(TargetId(self.next_id), target);
         self.next_id += 1;
+    }
+
+    /// Adds a target unless its place is already known.
+    fn add_if_new(&mut self, place: SearchPlace, now: Instant) {
+        if !self.targets.values().any(|target| target.place == place) {
+            self.add(place, now);
+        }
     }
 
     /// Replaces the targets of instances on this machine; unchanged targets keep their schedule.
@@ -102,19 +129,18 @@ impl Targets {
                 .any(|instance| instance.file == *file && instance.addresses == *addresses),
             SearchPlace::Address { .. } | SearchPlace::Dns { .. } | SearchPlace::Book(_) => true,
         });
+
         for LocalInstance { node, addresses, file } in neighbours {
-            let place = SearchPlace::SameMachine { node, addresses, file };
-            if !self.targets.values().any(|target| target.place == place) {
-                self.add(place, now);
-            }
+            self.add_if_new(SearchPlace::SameMachine { node, addresses, file }, now);
         }
     }
 
     /// Replaces the addresses of a DNS name; a failed lookup keeps the previous addresses.
     pub(super) fn set_dns(&mut self, DnsLookup { name, result }: DnsLookup, now: Instant) {
-        let outcome = result.as_ref().map(Vec::len).map_err(Clone::clone);
-        self.names.insert(Arc::clone(&name), Some((now, outcome)));
+        let error = result.as_ref().err().cloned();
+        self.names.insert(Arc::clone(&name), Some(LastAttempt { at: now, error }));
         let Ok(addresses) = result else { return };
+
         self.targets.retain(|_, target| match &target.place {
             SearchPlace::Dns { name: source, address } => {
                 *source != name || addresses.contains(address)
@@ -123,11 +149,9 @@ impl Targets {
             | SearchPlace::Book(_)
             | SearchPlace::SameMachine { .. } => true,
         });
+
         for address in addresses {
-            let place = SearchPlace::Dns { name: Arc::clone(&name), address };
-            if !self.targets.values().any(|target| target.place == place) {
-                self.add(place, now);
-            }
+            self.add_if_new(SearchPlace::Dns { name: Arc::clone(&name), address }, now);
         }
     }
 
@@ -140,32 +164,35 @@ impl Targets {
             .collect()
     }
 
-    /// Returns the targets that are due, each with its place and its expected node, and marks them
-    /// as being dialled.
+    /// Returns the targets that are due, and marks them as being dialled.
     ///
     /// `is_connected` returns `true` for nodes that need no search.
     pub(super) fn take_due(
         &mut self,
         now: Instant,
         is_connected: impl Fn(NodeId) -> bool,
-    ) -> Vec<(TargetId, SearchPlace, Option<NodeId>)> {
+    ) -> Vec<DueTarget> {
         let dialling_count = self.targets.values().filter(|target| target.is_dialled).count();
+
         let mut due_targets = Vec::new();
         for (id, target) in &mut self.targets {
             if target.is_dialled || target.next > now {
                 continue;
             }
             if target.node.is_some_and(&is_connected) {
-                target.last_attempt = Some((now, None));
+                // A connected node counts as found without a dial.
+                target.last_attempt = Some(LastAttempt { at: now, error: None });
                 target.next = now + FOUND_INTERVAL;
                 continue;
             }
             if dialling_count + due_targets.len() >= MAX_DIALS {
                 break;
             }
+
             target.is_dialled = true;
-            due_targets.push((*id, target.place.clone(), target.node));
+            due_targets.push(DueTarget { id: *id, place: target.place.clone(), node: target.node });
         }
+
         due_targets
     }
 
@@ -179,7 +206,7 @@ impl Targets {
         let target = self.targets.get_mut(&id)?;
         target.is_dialled = false;
         target.node = Some(node);
-        target.last_attempt = Some((now, None));
+        target.last_attempt = Some(LastAttempt { at: now, error: None });
         target.backoff = DIAL_BACKOFF_MIN;
         target.next = now + FOUND_INTERVAL;
         Some(target.place.discovery_method())
@@ -194,7 +221,7 @@ impl Targets {
     ) -> Option<&SearchPlace> {
         let target = self.targets.get_mut(&id)?;
         target.is_dialled = false;
-        target.last_attempt = Some((now, Some(failure.clone())));
+        target.last_attempt = Some(LastAttempt { at: now, error: Some(failure.clone()) });
         target.next = now + target.backoff;
         target.backoff = (target.backoff * 2).min(DIAL_BACKOFF_MAX);
         Some(&target.place)
@@ -216,7 +243,7 @@ mod tests {
         let mut pauses = Vec::new();
 
         for _ in 0..7 {
-            let (id, ..) = targets.take_due(now, |_| false)[0];
+            let id = targets.take_due(now, |_| false)[0].id;
             targets.record_failure(id, &DialAddressError::Unreachable, now);
             let next = targets.targets[&id].next;
             pauses.push((next - now).as_secs());

@@ -1,4 +1,7 @@
 //! Encoding of a beacon as a multicast DNS question (RFC 1035, section 4; RFC 6762).
+//!
+//! A *beacon* announces a node on the LAN. All of its data is in the name that it asks for:
+//! `FIELDS.ID1.ID2._covey-beacon._udp.local`, where `ID1` and `ID2` are the halves of the node id.
 
 use covey_types::NodeId;
 
@@ -38,6 +41,8 @@ impl Beacon {
         let fields = format!("{}{instance:016x}{port:04x}{index:08x}", u8::from(*is_query));
         let node = node.to_string();
         let (first, second) = node.split_at(ID_LABEL_LEN);
+
+        // A DNS name is a sequence of length-prefixed labels, and ends with an empty label.
         let mut bytes = HEADER.to_vec();
         for label in [fields.as_str(), first, second].into_iter().chain(SUFFIX) {
             bytes.push(u8::try_from(label.len()).unwrap_or_default());
@@ -45,6 +50,7 @@ impl Beacon {
         }
         bytes.push(0);
         bytes.extend(QUESTION);
+
         bytes
     }
 
@@ -54,6 +60,7 @@ impl Beacon {
         let (fields, rest) = split_label(rest)?;
         let (first, rest) = split_label(rest)?;
         let (second, mut rest) = split_label(rest)?;
+
         for expected in SUFFIX {
             let (suffix_label, after) = split_label(rest)?;
             if suffix_label != expected {
@@ -64,6 +71,7 @@ impl Beacon {
         if rest != [0] || fields.len() != FIELDS_LABEL_LEN {
             return None;
         }
+
         Some(Self {
             node: format!("{first}{second}").parse().ok()?,
             instance: u64::from_str_radix(fields.get(1..17)?, 16).ok()?,

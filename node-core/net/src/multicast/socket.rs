@@ -1,5 +1,7 @@
-//! Sockets of the beacons. Each link has its own, so that an interface that refuses multicast does
-//! not affect the others.
+//! UDP sockets for the beacons by which nodes announce themselves.
+//!
+//! Each *link* (an interface and an address family) has its own sockets, so that an interface that
+//! refuses multicast does not affect the others.
 
 use std::{
     io,
@@ -25,6 +27,7 @@ pub(super) fn open(link: &MulticastLink) -> io::Result<UdpSocket> {
     socket.set_reuse_address(true)?;
     #[cfg(unix)]
     socket.set_reuse_port(true)?;
+
     // On Unix, the socket binds to the group address, so that unicast datagrams to this port still
     // reach the other responders on this machine.
     let bind_ip: IpAddr = match link.ip {
@@ -33,6 +36,8 @@ pub(super) fn open(link: &MulticastLink) -> io::Result<UdpSocket> {
         IpAddr::V6(_) => Ipv6Addr::UNSPECIFIED.into(),
     };
     socket.bind(&socket_addr(bind_ip, PORT, link.index).into())?;
+
+    // By default, Linux also delivers the datagrams of groups that other sockets have joined.
     match link.ip {
         IpAddr::V4(ip) => {
             #[cfg(target_os = "linux")]
@@ -45,12 +50,15 @@ pub(super) fn open(link: &MulticastLink) -> io::Result<UdpSocket> {
             socket.join_multicast_v6(&GROUP_V6, link.index)?;
         }
     }
+
     UdpSocket::from_std(socket.into())
 }
 
 /// Sends a datagram to the multicast group through `link`, without blocking.
 pub(super) fn send(link: &MulticastLink, bytes: &[u8]) -> io::Result<()> {
     let socket = new_socket(link)?;
+
+    // Beacons loop back, because a node tests a link by receiving its own beacon.
     match link.ip {
         IpAddr::V4(ip) => {
             socket.bind(&SocketAddr::from((ip, 0)).into())?;
@@ -64,7 +72,9 @@ pub(super) fn send(link: &MulticastLink, bytes: &[u8]) -> io::Result<()> {
             socket.set_multicast_hops_v6(TTL)?;
         }
     }
-    socket.send_to(bytes, &group(link).into()).map(drop)
+
+    socket.send_to(bytes, &group(link).into())?;
+    Ok(())
 }
 
 /// Returns the multicast group of the link's address family.

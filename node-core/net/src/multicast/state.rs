@@ -1,4 +1,9 @@
-//! Schedule of beacons on each link, and results of received ones.
+//! Schedule of beacons on each link, and results of received beacons.
+//!
+//! A *beacon* is the multicast packet with which a node announces the port of its lobby, the
+//! network that is open to every peer. A *query* is a beacon that asks the other nodes to send
+//! theirs at once. This module does no I/O: the multicast task asks it which beacons are due, and
+//! reports what was sent and received.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -29,8 +34,11 @@ pub(super) struct BeaconState {
 
 /// Source addresses of a node's beacons, with the time of the last beacon from each.
 #[derive(Debug, Default)]
-struct BeaconSources(BTreeMap<IpAddr, Instant>);
+struct BeaconSources {
+    last_heard: BTreeMap<IpAddr, Instant>,
+}
 
+/// Schedule and health of one link.
 #[derive(Debug)]
 struct LinkState {
     /// Due time of the next beacon.
@@ -63,20 +71,26 @@ pub(super) enum BeaconMeaning {
 impl BeaconSources {
     /// Records a beacon. Removes outdated addresses, and the oldest beyond [`MAX_KNOWN_ADDRESSES`].
     fn add(&mut self, from: IpAddr, now: Instant) {
-        self.0.insert(from, now);
-        self.0.retain(|_, at| now.duration_since(*at) < BEACON_TTL);
-        let oldest = self.0.iter().min_by_key(|(_, at)| **at).map(|(ip, _)| *ip);
-        if let Some(oldest) = oldest.filter(|_| self.0.len() > MAX_KNOWN_ADDRESSES) {
-            self.0.remove(&oldest);
+        self.last_heard.insert(from, now);
+        self.last_heard.retain(|_, at| now.duration_since(*at) < BEACON_TTL);
+
+        if self.last_heard.len() > MAX_KNOWN_ADDRESSES
+            && let Some((&oldest, _)) = self.last_heard.iter().min_by_key(|(_, at)| **at)
+        {
+            self.last_heard.remove(&oldest);
         }
     }
 
     fn is_recent(&self, now: Instant) -> bool {
-        self.0.values().any(|at| now.duration_since(*at) < BEACON_TTL)
+        self.last_heard.values().any(|at| now.duration_since(*at) < BEACON_TTL)
     }
 
     fn addresses_since(&self, since: Instant) -> Vec<IpAddr> {
-        self.0.iter().filter(|(_, at)| **at >= since).map(|(ip, _)| *ip).collect()
+        self.last_heard.iter().filter(|(_, at)| **at >= since).map(|(ip, _)| *ip).collect()
+    }
+
+    fn all_heard_since(&self, since: Instant) -> bool {
+        self.last_heard.values().all(|at| *at >= since)
     }
 }
 
@@ -99,24 +113,40 @@ impl LinkState {
         let earliest = self.last_sent_at.map_or(now, |at| now.max(at + MIN_INTERVAL));
         self.next_due_at = self.next_due_at.min(earliest);
     }
+
+    /// Returns `true` if one of this node's own beacons has come back since `since`.
+    fn has_echo_since(&self, since: Instant) -> bool {
+        self.last_own_beacon.is_some_and(|at| at >= since)
+    }
+
+    fn is_broken(&self) -> bool {
+        self.send_error.is_some() || self.receive_error.is_some()
+    }
+
+    /// Describes why the link cannot receive, or else why it cannot send.
+    fn fault(&self) -> Option<String> {
+        match &self.receive_error {
+            Some(error) => Some(error.to_string()),
+            None => self.send_error.clone(),
+        }
+    }
 }
 
 impl BeaconState {
     /// Sets the listening addresses of the lobby; returns `false` if they are unchanged.
     pub(super) fn set_listening(&mut self, listening: Vec<SocketAddr>, now: Instant) -> bool {
-        let old_ports: Vec<_> = self.links.keys().map(|link| self.port(link)).collect();
         if self.listening == listening {
             return false;
         }
-        self.listening = listening;
-        let new_ports: Vec<_> = self.links.keys().map(|link| self.port(link)).collect();
-        for (state, (old_port, new_port)) in
-            self.links.values_mut().zip(old_ports.into_iter().zip(new_ports))
-        {
-            if old_port != new_port {
+
+        // Other nodes should learn of a new port without waiting for the next regular beacon.
+        for (link, state) in &mut self.links {
+            if lobby_port(&self.listening, link) != lobby_port(&listening, link) {
                 state.schedule_now(now);
             }
         }
+
+        self.listening = listening;
         true
     }
 
@@ -136,13 +166,14 @@ impl BeaconState {
         receive_error: Option<MulticastFailure>,
         now: Instant,
     ) {
-        if let Some(state) = self.links.get_mut(link) {
-            if state.receive_error.is_some() && receive_error.is_none() {
-                state.is_query = true;
-                state.schedule_now(now);
-            }
-            state.receive_error = receive_error;
+        let Some(state) = self.links.get_mut(link) else { return };
+
+        let has_recovered = state.receive_error.is_some() && receive_error.is_none();
+        if has_recovered {
+            state.is_query = true;
+            state.schedule_now(now);
         }
+        state.receive_error = receive_error;
     }
 
     /// Returns the beacons that are due, and records them as sent. Each consists of the link, the
@@ -151,29 +182,37 @@ impl BeaconState {
         if self.listening.is_empty() {
             return Vec::new();
         }
-        let ports: Vec<_> = self.links.keys().map(|link| self.port(link)).collect();
+
         let mut beacons = Vec::new();
-        for ((link, state), port) in self.links.iter_mut().zip(ports) {
+        for (link, state) in &mut self.links {
             if state.next_due_at > now {
                 continue;
             }
+
+            let port = lobby_port(&self.listening, link);
             let is_alone =
                 state.last_other_beacon.is_none_or(|at| now.duration_since(at) >= BEACON_TTL);
             // Without a lobby on this link the node sends no queries. Such nodes do not count as
             // found, so two of them would query each other forever.
-            beacons.push((link.clone(), port, port != 0 && (state.is_query || is_alone)));
+            let is_query = port != 0 && (state.is_query || is_alone);
+            beacons.push((link.clone(), port, is_query));
+
             state.is_query = false;
             state.last_sent_at = Some(now);
             state.interval = (state.interval * 2).min(BEACON_INTERVAL);
             state.next_due_at = now + state.interval;
         }
+
         beacons
     }
 
     /// Returns the time of the next beacon; `None` if no beacon is scheduled.
     pub(super) fn next_due(&self) -> Option<Instant> {
-        let links = self.links.values().filter(|_| !self.listening.is_empty());
-        links.map(|state| state.next_due_at).min()
+        if self.listening.is_empty() {
+            return None;
+        }
+
+        self.links.values().map(|state| state.next_due_at).min()
     }
 
     /// Records the result of sending a beacon.
@@ -194,8 +233,9 @@ impl BeaconState {
         from: IpAddr,
     ) -> BeaconMeaning {
         let now = Instant::now();
-        let listens = self.port(link) != 0;
+        let listens = lobby_port(&self.listening, link) != 0;
         let Some(state) = self.links.get_mut(link) else { return BeaconMeaning::Nothing };
+
         if beacon.node == node && beacon.instance == instance {
             // This node's own beacon also arrives on its other interfaces in the same network. Only
             // its return on the sending interface shows that the link works.
@@ -204,27 +244,36 @@ impl BeaconState {
             }
             return BeaconMeaning::Nothing;
         }
+
+        // A process with this node's identity gets a response even without a query, so that it
+        // notices the duplicate too.
         if listens && (beacon.is_query || beacon.node == node) {
             state.schedule_now(now);
         }
+
         if beacon.port == 0 {
             return BeaconMeaning::Nothing;
         }
         if beacon.node == node {
             return BeaconMeaning::Duplicate;
         }
+
         state.last_other_beacon = Some(now);
         self.peers.retain(|_, sources| sources.is_recent(now));
         if self.peers.len() < MAX_KNOWN_NODES || self.peers.contains_key(&beacon.node) {
             self.peers.entry(beacon.node).or_default().add(from, now);
         }
+
         BeaconMeaning::Node
     }
 
     /// Returns the nodes heard within [`BEACON_TTL`].
     pub(super) fn present(&self, now: Instant) -> BTreeSet<NodeId> {
-        let recent_nodes = self.peers.iter().filter(|(_, sources)| sources.is_recent(now));
-        recent_nodes.map(|(node, _)| *node).collect()
+        self.peers
+            .iter()
+            .filter(|(_, sources)| sources.is_recent(now))
+            .map(|(node, _)| *node)
+            .collect()
     }
 
     /// Returns the time of the last beacon sent.
@@ -234,9 +283,11 @@ impl BeaconState {
 
     /// Returns the nodes heard since `since`, with the source addresses of their beacons.
     pub(super) fn nodes_since(&self, since: Instant) -> BTreeMap<NodeId, Vec<IpAddr>> {
-        let nodes =
-            self.peers.iter().map(|(node, sources)| (*node, sources.addresses_since(since)));
-        nodes.filter(|(_, sources)| !sources.is_empty()).collect()
+        self.peers
+            .iter()
+            .map(|(node, sources)| (*node, sources.addresses_since(since)))
+            .filter(|(_, addresses)| !addresses.is_empty())
+            .collect()
     }
 
     /// Schedules a beacon that asks for responses on every link.
@@ -252,44 +303,41 @@ impl BeaconState {
         !self.peers.is_empty() && self.is_complete_since(since)
     }
 
-    /// Returns `true` if every usable link, and every known node at each of its addresses, was heard
-    /// since `since`.
+    /// Returns `true` if every usable link, and every known node at each of its addresses, was
+    /// heard since `since`.
     pub(super) fn is_complete_since(&self, since: Instant) -> bool {
-        let has_echo = |state: &LinkState| state.last_own_beacon.is_some_and(|at| at >= since);
-        let is_broken =
-            |state: &LinkState| state.send_error.is_some() || state.receive_error.is_some();
-        self.links.values().all(|state| has_echo(state) || is_broken(state))
-            && self.peers.values().flat_map(|sources| sources.0.values()).all(|at| *at >= since)
+        self.links.values().all(|state| state.has_echo_since(since) || state.is_broken())
+            && self.peers.values().all(|sources| sources.all_heard_since(since))
     }
 
     /// Returns the state of each link since `since`.
     pub(super) fn checks(&self, since: Instant) -> Vec<MulticastCheck> {
-        let check = |(link, state): (&MulticastLink, &LinkState)| MulticastCheck {
-            interface: link.interface.clone(),
-            ip: link.ip,
-            group: socket::group(link).ip(),
-            received: state.last_own_beacon.is_some_and(|at| at >= since),
-            send_error: state.send_error.clone(),
-            receive_error: state.receive_error.clone(),
-        };
-        self.links.iter().map(check).collect()
+        self.links
+            .iter()
+            .map(|(link, state)| MulticastCheck {
+                interface: link.interface.clone(),
+                ip: link.ip,
+                group: socket::group(link).ip(),
+                received: state.has_echo_since(since),
+                send_error: state.send_error.clone(),
+                receive_error: state.receive_error.clone(),
+            })
+            .collect()
     }
 
     /// Returns the first fault if all links are faulty.
     pub(super) fn fault(&self) -> Option<String> {
-        let fault = |state: &LinkState| {
-            let receive_error = state.receive_error.as_ref().map(ToString::to_string);
-            receive_error.or_else(|| state.send_error.clone())
-        };
-        let faults: Option<Vec<_>> = self.links.values().map(fault).collect();
-        faults?.into_iter().next()
-    }
+        if !self.links.values().all(LinkState::is_broken) {
+            return None;
+        }
 
-    /// Returns the port of the lobby on a link; 0 if the lobby does not listen there.
-    fn port(&self, link: &MulticastLink) -> u16 {
-        let address = self.listening.iter().find(|at| at.ip() == link.ip);
-        address.map_or(0, SocketAddr::port)
+        self.links.values().find_map(LinkState::fault)
     }
+}
+
+/// Returns the port of the lobby on a link; 0 if the lobby does not listen there.
+fn lobby_port(listening: &[SocketAddr], link: &MulticastLink) -> u16 {
+    listening.iter().find(|address| address.ip() == link.ip).map_or(0, SocketAddr::port)
 }
 
 #[cfg(test)]
