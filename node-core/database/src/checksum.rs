@@ -14,14 +14,16 @@ pub(super) fn seal(row: &[&[u8]], mut value: Vec<u8>) -> Vec<u8> {
 /// Verifies and removes the checksum; `None` if the value is damaged.
 pub(super) fn unseal<'a>(row: &[&[u8]], sealed: &'a [u8]) -> Option<&'a [u8]> {
     let (value, sum) = sealed.split_last_chunk::<CHECKSUM_LEN>()?;
-    (*sum == checksum(row, value)).then_some(value)
+    if *sum == checksum(row, value) { Some(value) } else { None }
 }
 
 fn checksum(row: &[&[u8]], value: &[u8]) -> [u8; CHECKSUM_LEN] {
     let mut hasher = blake3::Hasher::new();
     for part in row {
+        // The length makes the boundaries between the parts count too.
         hasher.update(&(part.len() as u64).to_be_bytes()).update(part);
     }
+
     let mut sum = [0; CHECKSUM_LEN];
     hasher.update(value).finalize_xof().fill(&mut sum);
     sum

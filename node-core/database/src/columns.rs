@@ -7,8 +7,14 @@ use super::error::BadRow;
 /// Node, with the last addresses of its lobby and of its fabric, as multiaddresses.
 pub type StoredAddresses = (NodeId, Vec<String>, Vec<String>);
 
+/// Converts a column value to a node id; a wrong length is a damaged row of `table`.
 pub(super) fn node_of(key: &[u8], table: &'static str) -> Result<NodeId, BadRow> {
     key.try_into().map(NodeId).map_err(|_length| BadRow(table))
+}
+
+/// Converts a column value to a number; a negative value is a damaged row of `table`.
+pub(super) fn number_of(value: i64, table: &'static str) -> Result<u64, BadRow> {
+    u64::try_from(value).map_err(|_negative| BadRow(table))
 }
 
 /// Converts a number to a column value; a number beyond the range of SQLite becomes `i64::MAX`.

@@ -1,4 +1,7 @@
 //! Errors of the store.
+//!
+//! The errors distinguish a damaged file from a disk that refuses access, because the remedies
+//! differ: a damaged file has to be quarantined, whereas a disk may recover.
 
 use std::path::{Path, PathBuf};
 
@@ -86,6 +89,7 @@ pub enum EventReadError {
 pub(super) struct BadRow(pub &'static str);
 
 impl StoreError {
+    /// Classifies an error of SQLite as a damaged or an unusable file.
     pub(super) fn from_sql(path: &Path, source: sql::Error) -> Self {
         let path = path.to_owned();
         if is_damage(&source) {
@@ -104,7 +108,8 @@ impl EventReadError {
     /// Describes the damage, if the error is due to damage.
     pub(super) fn damage(&self) -> Option<String> {
         match self {
-            Self::Database(error) => is_damage(error).then(|| error.to_string()),
+            Self::Database(error) if is_damage(error) => Some(error.to_string()),
+            Self::Database(_) => None,
             Self::Row => Some(self.to_string()),
         }
     }
@@ -118,8 +123,8 @@ impl From<BadRow> for EventReadError {
 
 /// Returns `true` if SQLite found the file damaged.
 pub(super) fn is_damage(error: &sql::Error) -> bool {
-    error
-        .as_database_error()
-        .and_then(|error| error.code()?.parse::<u32>().ok())
-        .is_some_and(|code| matches!(code & 0xff, CORRUPT | NOT_A_DATABASE))
+    let Some(code) = error.as_database_error().and_then(|error| error.code()) else { return false };
+
+    // SQLite reports extended result codes, whose lowest byte is the primary code.
+    code.parse::<u32>().is_ok_and(|code| matches!(code & 0xff, CORRUPT | NOT_A_DATABASE))
 }

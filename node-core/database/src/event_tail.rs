@@ -1,4 +1,8 @@
 //! Events after a position, for subscribers.
+//!
+//! Every node numbers its own events, and is called their *origin*. A subscriber's position
+//! therefore has one number per origin, and a page merges the logs of all origins. Events that were
+//! deleted before the subscriber read them are reported as gaps.
 
 use std::{collections::BTreeMap, str::FromStr, sync::Arc};
 
@@ -9,8 +13,8 @@ use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{
-    columns::{column, node_of},
-    error::{BadRow, EventReadError},
+    columns::{column, node_of, number_of},
+    error::EventReadError,
     events::{COLUMNS, JOINS, event_of},
     sql::{self, QueryBuilder, Sqlite, SqlitePool},
 };
@@ -76,8 +80,8 @@ pub struct EventGap {
 /// Events after a position.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct FollowPage {
-    /// Events in delivery order. Those of one node are in sequence, without gaps except the
-    /// reported ones. Those of different nodes are ordered by stamp, as far as possible.
+    /// Events in delivery order. The events of one node are in sequence, without gaps except those
+    /// in `gaps`. Events of different nodes are ordered by stamp, as far as possible.
     pub events: Vec<Arc<EventRecord>>,
     /// Missing events before or between the returned ones.
     pub gaps: Vec<EventGap>,
@@ -92,13 +96,14 @@ const MAX_BATCH_BYTES: usize = 4 * 1024 * 1024;
 
 /// Returns the position after the newest events.
 pub(super) async fn end(pool: &SqlitePool) -> Result<FollowPosition, EventReadError> {
-    Ok(extents(pool).await?.into_iter().map(|range| (range.node, range.last)).collect())
+    let ranges = extents(pool).await?;
+    Ok(ranges.into_iter().map(|range| (range.node, range.last)).collect())
 }
 
 /// Returns the position before the oldest events.
 pub(super) async fn start(pool: &SqlitePool) -> Result<FollowPosition, EventReadError> {
-    let before_first = |range: StoredRange| (range.node, range.first.saturating_sub(1));
-    Ok(extents(pool).await?.into_iter().map(before_first).collect())
+    let ranges = extents(pool).await?;
+    Ok(ranges.into_iter().map(|range| (range.node, range.first.saturating_sub(1))).collect())
 }
 
 /// Returns at most `limit` events after `position`.
@@ -107,38 +112,46 @@ pub(super) async fn follow(
     position: &FollowPosition,
     limit: u32,
 ) -> Result<FollowPage, EventReadError> {
-    let mut batch = FollowPage { position: position.clone(), ..FollowPage::default() };
+    let mut page = FollowPage { position: position.clone(), ..FollowPage::default() };
+
+    // Load the next events of each origin.
     let mut events_by_origin: BTreeMap<NodeId, Vec<Arc<EventRecord>>> = BTreeMap::new();
     for range in extents(pool).await? {
         let last = position.last(range.node);
         if range.last <= last {
             continue;
         }
+
         let events = load_after(pool, range.id, last, limit).await?;
         if events.is_empty() && range.first > last + 1 {
-            batch.skip(range.node, last + 1, range.first - 1);
+            // All events that the subscriber lacks have been deleted.
+            page.skip(range.node, last + 1, range.first - 1);
         } else {
             // In reverse, so that the next event is cheap to take from the end.
             events_by_origin.insert(range.node, events.into_iter().rev().collect());
         }
     }
+
+    // Merge them by stamp until the page is full.
     let mut size = 0;
     while let Some(event) = pop_earliest(&mut events_by_origin) {
         size += event.weight();
-        if batch.events.len() >= limit as usize
-            || (size > MAX_BATCH_BYTES && !batch.events.is_empty())
-        {
-            batch.more = true;
+        // The first event is returned whatever its size, so that the subscriber makes progress.
+        let is_too_large = size > MAX_BATCH_BYTES && !page.events.is_empty();
+        if page.events.len() >= limit as usize || is_too_large {
+            page.more = true;
             break;
         }
-        let expected_seq = batch.position.last(event.origin) + 1;
+
+        let expected_seq = page.position.last(event.origin) + 1;
         if event.seq > expected_seq {
-            batch.skip(event.origin, expected_seq, event.seq - 1);
+            page.skip(event.origin, expected_seq, event.seq - 1);
         }
-        batch.position.advance(&event);
-        batch.events.push(event);
+        page.position.advance(&event);
+        page.events.push(event);
     }
-    Ok(batch)
+
+    Ok(page)
 }
 
 impl FollowPage {
@@ -153,29 +166,39 @@ impl FollowPage {
 fn pop_earliest(
     events_by_origin: &mut BTreeMap<NodeId, Vec<Arc<EventRecord>>>,
 ) -> Option<Arc<EventRecord>> {
-    let heads =
-        events_by_origin.iter().filter_map(|(node, events)| Some((events.last()?.stamp, *node)));
-    let (_, node) = heads.min()?;
+    let (_stamp, node) = events_by_origin
+        .iter()
+        .filter_map(|(node, events)| Some((events.last()?.stamp, *node)))
+        .min()?;
+
     events_by_origin.get_mut(&node)?.pop()
 }
 
 /// Range of stored events of a node.
 struct StoredRange {
+    /// Row id of the node in the table `node`.
     id: i64,
     node: NodeId,
     first: u64,
     last: u64,
 }
 
+/// Returns the range of stored events of each node.
 async fn extents(pool: &SqlitePool) -> Result<Vec<StoredRange>, EventReadError> {
     let rows: Vec<(i64, Vec<u8>, i64, i64)> =
         sql::query_as("SELECT id, node, first, last FROM node").fetch_all(pool).await?;
-    let to_range = |(id, node, first, last): (i64, Vec<u8>, i64, i64)| {
-        let number = |number| u64::try_from(number).map_err(|_negative| BadRow("node"));
-        let node = node_of(&node, "node")?;
-        Ok(StoredRange { id, node, first: number(first)?, last: number(last)? })
-    };
-    Ok(rows.into_iter().map(to_range).collect::<Result<_, BadRow>>()?)
+
+    let mut ranges = Vec::new();
+    for (id, node, first, last) in rows {
+        ranges.push(StoredRange {
+            id,
+            node: node_of(&node, "node")?,
+            first: number_of(first, "node")?,
+            last: number_of(last, "node")?,
+        });
+    }
+
+    Ok(ranges)
 }
 
 /// Loads the events of `origin` after number `last`: at most `limit + 1`, and about
@@ -192,6 +215,7 @@ async fn load_after(
     // One extra row shows that more events follow.
     sql.push(" ORDER BY e.seq LIMIT ").push_bind(i64::from(limit) + 1);
     let query = sql.build();
+
     let mut rows = query.fetch(pool);
     let mut events = Vec::new();
     let mut size = 0;
@@ -202,5 +226,6 @@ async fn load_after(
         size += event.weight();
         events.push(event);
     }
+
     Ok(events)
 }

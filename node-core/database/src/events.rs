@@ -1,4 +1,8 @@
 //! Conversion of events to rows, and of rows to events.
+//!
+//! A row holds the payload of an event as JSON, in the column `fact`. The kind, agent, correlation
+//! and parent are repeated in columns of their own, so that queries can use indexes. Nodes and
+//! kinds are stored as small ids that refer to the tables `node` and `kind`.
 
 use std::{borrow::Cow, collections::HashMap, sync::Arc};
 
@@ -20,6 +24,17 @@ pub(super) const COLUMNS: &str = "n.node, e.seq, e.wall, e.counter, a.node, e.fa
 pub(super) const JOINS: &str =
     "event e JOIN node n ON n.id = e.origin LEFT JOIN node a ON a.id = e.actor";
 
+/// Positions of the columns in [`COLUMNS`].
+pub(super) mod position {
+    pub(super) const ORIGIN: usize = 0;
+    pub(super) const SEQ: usize = 1;
+    pub(super) const WALL: usize = 2;
+    pub(super) const COUNTER: usize = 3;
+    pub(super) const ACTOR: usize = 4;
+    pub(crate) const PAYLOAD: usize = 5;
+    pub(super) const CHECKSUM: usize = 6;
+}
+
 /// Value of the agent column for an event about several agents, whose names are in the payload. No
 /// agent can have this name.
 pub(super) const SEVERAL_AGENTS: &str = "*";
@@ -38,11 +53,18 @@ impl Ids {
             sql::query_as("SELECT id, node FROM node").fetch_all(&mut *connection).await?;
         let kinds: Vec<(i64, String)> =
             sql::query_as("SELECT id, name FROM kind").fetch_all(connection).await?;
-        let to_entry = |(id, node): (i64, Vec<u8>)| Some((node_of(&node, "node").ok()?, id));
-        Ok(Self {
-            nodes: nodes.into_iter().filter_map(to_entry).collect(),
-            kinds: kinds.into_iter().map(|(id, name)| (name, id)).collect(),
-        })
+
+        let mut ids = Self::default();
+        for (id, key) in nodes {
+            if let Ok(node) = node_of(&key, "node") {
+                ids.nodes.insert(node, id);
+            }
+        }
+        for (id, name) in kinds {
+            ids.kinds.insert(name, id);
+        }
+
+        Ok(ids)
     }
 
     /// Returns the id of a node, and assigns one if there is none.
@@ -54,6 +76,7 @@ impl Ids {
         if let Some(id) = self.nodes.get(&node) {
             return Ok(*id);
         }
+
         let id = sql::query_scalar("INSERT INTO node (node) VALUES (?) RETURNING id")
             .bind(node.0.to_vec())
             .fetch_one(connection)
@@ -62,6 +85,7 @@ impl Ids {
         Ok(id)
     }
 
+    /// Returns the id of an event kind, and assigns one if there is none.
     async fn kind(
         &mut self,
         kind: &str,
@@ -70,6 +94,7 @@ impl Ids {
         if let Some(id) = self.kinds.get(kind) {
             return Ok(*id);
         }
+
         let id = sql::query_scalar("INSERT INTO kind (name) VALUES (?) RETURNING id")
             .bind(kind.to_owned())
             .fetch_one(connection)
@@ -94,6 +119,7 @@ impl<'a> EncodedEvent<'a> {
             .map_err(|error| sql::Error::Encode(Box::new(error)))?;
         let actor = event.actor.as_ref().map(|actor_id| actor_id.0.as_slice());
         let sum = checksum(event.origin.0.as_slice(), actor, numbers_of(event), &payload_json);
+
         Ok(Self { event, payload_json, sum })
     }
 }
@@ -104,7 +130,7 @@ fn numbers_of(event: &EventRecord) -> [i64; 3] {
     [column(event.seq), column(wall.0), i64::from(counter)]
 }
 
-/// Event as the columns of a row.
+/// Event as the columns of a row. Nodes and the kind are given by their database ids.
 #[derive(Debug)]
 pub(super) struct EventRow {
     pub(super) origin: i64,
@@ -115,7 +141,9 @@ pub(super) struct EventRow {
     pub(super) actor: Option<i64>,
     pub(super) agent: Option<String>,
     pub(super) correlation: Option<String>,
-    pub(super) parent: Option<(i64, i64)>,
+    /// Origin of the parent event.
+    pub(super) parent_node: Option<i64>,
+    pub(super) parent_seq: Option<i64>,
     pub(super) payload_json: String,
     pub(super) sum: i64,
 }
@@ -124,19 +152,23 @@ impl EventRow {
     /// Creates the row of an event. Nodes and kinds that have no id yet are inserted through
     /// `connection`.
     pub(super) async fn new(
-        EncodedEvent { event, payload_json, sum }: EncodedEvent<'_>,
+        encoded: EncodedEvent<'_>,
         ids: &mut Ids,
         connection: &mut SqliteConnection,
     ) -> Result<Self, sql::Error> {
+        let EncodedEvent { event, payload_json, sum } = encoded;
+
         let actor = match event.actor {
             Some(actor) => Some(ids.node(actor, connection).await?),
             None => None,
         };
-        let parent = match event.report().and_then(|report| report.parent) {
-            Some(parent) => Some((ids.node(parent.origin, connection).await?, column(parent.seq))),
+        let parent = event.report().and_then(|report| report.parent);
+        let parent_node = match parent {
+            Some(parent) => Some(ids.node(parent.origin, connection).await?),
             None => None,
         };
         let [seq, wall, counter] = numbers_of(event);
+
         Ok(Self {
             origin: ids.node(event.origin, connection).await?,
             seq,
@@ -146,20 +178,16 @@ impl EventRow {
             actor,
             agent: agent_of(&event.payload),
             correlation: event.correlation().map(Cow::into_owned),
-            parent,
+            parent_node,
+            parent_seq: parent.map(|parent| column(parent.seq)),
             sum,
             payload_json,
         })
     }
 
-    /// Origin and actor of the event.
-    pub(super) fn origin_and_actor(&self) -> (i64, Option<i64>) {
-        (self.origin, self.actor)
-    }
-
     /// Returns `true` if the event has no agent, no correlation and no parent.
     pub(super) fn is_plain(&self) -> bool {
-        self.agent.is_none() && self.correlation.is_none() && self.parent.is_none()
+        self.agent.is_none() && self.correlation.is_none() && self.parent_node.is_none()
     }
 }
 
@@ -176,33 +204,54 @@ fn checksum(origin: &[u8], actor: Option<&[u8]>, numbers: [i64; 3], payload_json
 
 /// Decodes a row of [`COLUMNS`].
 pub(super) fn event_of(row: &SqliteRow) -> Result<Arc<EventRecord>, BadRow> {
-    let event = decode_row(row).filter(|_| has_valid_checksum(row) == Some(true));
-    event.map(Arc::new).ok_or(BadRow("event"))
+    match decode_row(row) {
+        Some(event) if has_valid_checksum(row) == Some(true) => Ok(Arc::new(event)),
+        _ => Err(BadRow("event")),
+    }
 }
 
 /// Verifies the checksum of a row of [`COLUMNS`]. A row without a checksum counts as valid; `None`
 /// if a column has the wrong type.
 pub(super) fn has_valid_checksum(row: &SqliteRow) -> Option<bool> {
-    let Some(sum) = row.try_get::<Option<i64>, _>(6).ok()? else { return Some(true) };
-    let origin = row.try_get(0).ok()?;
-    let actor = row.try_get(4).ok()?;
-    let number = |index: usize| row.try_get::<i64, _>(index).ok();
-    Some(sum == checksum(origin, actor, [number(1)?, number(2)?, number(3)?], row.try_get(5).ok()?))
+    let stored_sum: Option<i64> = row.try_get(position::CHECKSUM).ok()?;
+    let Some(stored_sum) = stored_sum else { return Some(true) };
+
+    let origin = row.try_get(position::ORIGIN).ok()?;
+    let actor = row.try_get(position::ACTOR).ok()?;
+    let seq = row.try_get(position::SEQ).ok()?;
+    let wall = row.try_get(position::WALL).ok()?;
+    let counter = row.try_get(position::COUNTER).ok()?;
+    let payload_json = row.try_get(position::PAYLOAD).ok()?;
+
+    Some(stored_sum == checksum(origin, actor, [seq, wall, counter], payload_json))
 }
 
+/// Decodes a row without verifying its checksum; `None` if a column is invalid.
 fn decode_row(row: &SqliteRow) -> Option<EventRecord> {
-    let node = |index: usize| row.try_get::<&[u8], _>(index).ok()?.try_into().ok().map(NodeId);
-    let number = |index: usize| u64::try_from(row.try_get::<i64, _>(index).ok()?).ok();
-    let origin = node(0)?;
-    let actor = match row.try_get::<Option<&[u8]>, _>(4).ok()? {
-        Some(_) => Some(node(4)?),
+    let origin = node_at(row, position::ORIGIN)?;
+    let seq = number_at(row, position::SEQ)?;
+    let actor = match row.try_get::<Option<&[u8]>, _>(position::ACTOR).ok()? {
+        Some(_) => Some(node_at(row, position::ACTOR)?),
         None => None,
     };
-    let kind = EventKind::from_json(row.try_get(5).ok()?).ok()?;
-    let wall = Wall(number(2)?);
-    let counter = u32::try_from(number(3)?).ok()?;
-    let stamp = Stamp { wall, counter, node: origin };
-    Some(EventRecord { origin, seq: number(1)?, stamp, actor, payload: kind })
+    let payload = EventKind::from_json(row.try_get(position::PAYLOAD).ok()?).ok()?;
+
+    let stamp = Stamp {
+        wall: Wall(number_at(row, position::WALL)?),
+        counter: u32::try_from(number_at(row, position::COUNTER)?).ok()?,
+        node: origin,
+    };
+    Some(EventRecord { origin, seq, stamp, actor, payload })
+}
+
+fn node_at(row: &SqliteRow, index: usize) -> Option<NodeId> {
+    let key: &[u8] = row.try_get(index).ok()?;
+    node_of(key, "event").ok()
+}
+
+fn number_at(row: &SqliteRow, index: usize) -> Option<u64> {
+    let value: i64 = row.try_get(index).ok()?;
+    u64::try_from(value).ok()
 }
 
 /// Returns the name of an event's kind: the one that the application reported, or else the tag in
@@ -211,6 +260,7 @@ pub(super) fn kind_of<'a>(kind: &'a EventKind, json: &'a str) -> &'a str {
     if let EventKind::Reported(AppEvent { kind, .. }) = kind.base_kind() {
         return kind.as_str();
     }
+
     // The tag of a payload is its first field.
     json.strip_prefix(r#"{"kind":""#).and_then(|rest| rest.split('"').next()).unwrap_or_default()
 }
@@ -221,5 +271,6 @@ pub(super) fn agent_of(kind: &EventKind) -> Option<String> {
     if kind.repeats().is_some_and(|repeats| !repeats.names.is_empty()) {
         return Some(SEVERAL_AGENTS.to_owned());
     }
+
     kind.subject()?.agent().map(|name| name.as_str().to_owned())
 }

@@ -1,5 +1,6 @@
-//! Recovery file and positions in the events under fuzzing. The values of rows are types of the
-//! logic, which `covey_simulator::fuzz` covers.
+//! Fuzz targets for the recovery file and for positions in the events.
+//!
+//! The values in rows are types of `covey-node-logic`, which `covey_simulator::fuzz` covers.
 
 use covey_simulator::fuzz::{Parser, text_round_trip};
 use covey_types::NodeId;

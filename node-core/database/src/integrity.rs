@@ -1,4 +1,7 @@
 //! Search for damage in a database, by the checks of SQLite and by checksums.
+//!
+//! The small tables are checked while the store opens. The table of events may be large, and is
+//! checked in the background shortly afterwards.
 
 use std::path::Path;
 
@@ -27,12 +30,12 @@ pub(super) async fn check_all_but_events(
             .fetch_all(&mut *connection)
             .await
             .map_err(|source| StoreError::from_sql(path, source))?;
+
         if let Some(fault) = report.into_iter().find(|line| line != "ok") {
-            let path = path.to_owned();
-            let source = Damage::Page(fault);
-            return Err(StoreError::Damaged { path, source });
+            return Err(StoreError::Damaged { path: path.to_owned(), source: Damage::Page(fault) });
         }
     }
+
     Ok(())
 }
 
@@ -44,35 +47,48 @@ pub(super) async fn check_all_but_events(
 pub(super) async fn fault_in_events(pool: &SqlitePool) -> Option<String> {
     match find_fault_in_events(pool).await {
         Ok(fault) => fault,
-        Err(error) => is_damage(&error).then(|| error.to_string()),
+        Err(error) if is_damage(&error) => Some(error.to_string()),
+        Err(error) => {
+            tracing::debug!(%error, "cannot check the stored events for damage");
+            None
+        }
     }
 }
 
 async fn find_fault_in_events(pool: &SqlitePool) -> Result<Option<String>, sql::Error> {
     let report: Vec<String> =
         sql::query_scalar("PRAGMA quick_check(event)").fetch_all(pool).await?;
-    let fault = report.into_iter().find(|line| line != "ok");
-    Ok(if fault.is_some() { fault } else { find_corrupt_event(pool).await? })
+    if let Some(fault) = report.into_iter().find(|line| line != "ok") {
+        return Ok(Some(fault));
+    }
+
+    find_corrupt_event(pool).await
 }
 
 /// Verifies the checksums of the stored events. Reads them in chunks, so that no other caller waits
 /// long for a connection.
 async fn find_corrupt_event(pool: &SqlitePool) -> Result<Option<String>, sql::Error> {
+    // The end is fixed in advance, so that the search ends even while events keep arriving.
     let max_id: Option<i64> =
         sql::query_scalar("SELECT max(id) FROM event").fetch_one(pool).await?;
+    let Some(max_id) = max_id else { return Ok(None) };
+
     let mut last_id = i64::MIN;
-    while max_id.is_some_and(|max_id| last_id < max_id) {
+    while last_id < max_id {
         let mut sql = QueryBuilder::<Sqlite>::new(format!(
             "SELECT {COLUMNS}, e.id AS id FROM {JOINS} WHERE e.id > "
         ));
         sql.push_bind(last_id).push(" ORDER BY e.id LIMIT ").push_bind(CHUNK_SIZE);
         let rows = sql.build().fetch_all(pool).await?;
+
         if let Some(row) = rows.iter().find(|row| has_valid_checksum(row) != Some(true)) {
             let id: i64 = row.try_get("id")?;
             return Ok(Some(format!("the event in row {id} is not what was written")));
         }
+
         let Some(row) = rows.last() else { break };
         last_id = row.try_get("id")?;
     }
+
     Ok(None)
 }

@@ -12,9 +12,9 @@
 //! - **S3 Honest.** An append is acknowledged after the sync of its commit. After a failure, every
 //!   later append fails too. Once the disk has accepted all failed appends in order, they are all
 //!   acknowledged.
+//! - **S4 Careful.** A damaged database, or one of another format, is refused and left unchanged.
 //! - **S5 Contiguous.** The events of each node are on disk without gaps, from the first to the
 //!   last; removal starts with the oldest.
-//! - **S4 Careful.** A damaged database, or one of another format, is refused and left unchanged.
 //! - **S6 Never again.** An incarnation or event number is in the recovery file beside the database
 //!   before any member learns of it, so that a node that lost its database repeats none.
 //!

@@ -1,4 +1,8 @@
 //! Reads the data for the start of a node.
+//!
+//! `Store::open` loads the data once, and the node's state machine starts from the result. Values
+//! are *sealed*, which means that they end with a checksum of their row. A single row that fails
+//! its checksum or does not decode makes the whole database count as damaged.
 
 use std::{collections::BTreeMap, path::Path, sync::Arc};
 
@@ -11,39 +15,61 @@ use serde::de::DeserializeOwned;
 
 use super::{
     checksum::unseal,
-    columns::{StoredAddresses, node_of},
+    columns::{StoredAddresses, node_of, number_of},
     error::{BadRow, StoreError},
     events::{self, COLUMNS, JOINS},
     rows,
     sql::{self, QueryBuilder, Sqlite, SqliteConnection},
 };
 
+/// Size limit in bytes of the newest events that a node starts with.
+const MAX_RECENT_BYTES: usize = 8 * 1024 * 1024;
+
+/// Error of reading a table.
+#[derive(Debug)]
+pub(super) enum LoadError {
+    /// SQLite cannot run the query.
+    Sql(sql::Error),
+    /// The query returned a damaged row.
+    Row(BadRow),
+}
+
+impl From<sql::Error> for LoadError {
+    fn from(error: sql::Error) -> Self {
+        Self::Sql(error)
+    }
+}
+
+impl From<BadRow> for LoadError {
+    fn from(row: BadRow) -> Self {
+        Self::Row(row)
+    }
+}
+
 /// Reads all data except the older events.
 pub(super) async fn load(
     connection: &mut SqliteConnection,
     path: &Path,
 ) -> Result<StoredState, StoreError> {
-    let sql_error = |source| StoreError::from_sql(path, source);
-    let row_error = |row| StoreError::row(path, row);
-    let profile =
-        load_single(rows::PROFILE, connection).await.map_err(sql_error)?.map_err(row_error)?;
-    let incarnation =
-        incarnation(connection).await.map_err(sql_error)?.map_err(row_error)?.unwrap_or_default();
-    let events_from =
-        load_single(rows::EVENTS_FROM, connection).await.map_err(sql_error)?.map_err(row_error)?;
-    let writes_since =
-        load_single(rows::WRITES_SINCE, connection).await.map_err(sql_error)?.map_err(row_error)?;
-    let shared = load_shared(connection).await.map_err(sql_error)?.map_err(row_error)?;
-    let snapshots = load_named("snapshot", "SELECT name, body FROM snapshot", connection)
-        .await
-        .map_err(sql_error)?;
-    let snapshots = snapshots.map_err(row_error)?;
-    let locals =
-        load_named("local", "SELECT name, body FROM local", connection).await.map_err(sql_error)?;
-    let locals = locals.map_err(row_error)?;
-    let event_extents = extents(connection).await.map_err(sql_error)?.map_err(row_error)?;
-    let events = load_recent(connection).await.map_err(sql_error)?.map_err(row_error)?;
-    let addresses = load_addresses(connection).await.map_err(sql_error)?.map_err(row_error)?;
+    load_tables(connection).await.map_err(|error| match error {
+        LoadError::Sql(source) => StoreError::from_sql(path, source),
+        LoadError::Row(row) => StoreError::row(path, row),
+    })
+}
+
+async fn load_tables(connection: &mut SqliteConnection) -> Result<StoredState, LoadError> {
+    let profile = load_single(rows::PROFILE, connection).await?;
+    let incarnation = incarnation(connection).await?.unwrap_or_default();
+    let events_from = load_single(rows::EVENTS_FROM, connection).await?;
+    let writes_since = load_single(rows::WRITES_SINCE, connection).await?;
+
+    let shared = load_shared(connection).await?;
+    let snapshots = load_named("snapshot", "SELECT name, body FROM snapshot", connection).await?;
+    let locals = load_named("local", "SELECT name, body FROM local", connection).await?;
+    let event_extents = extents(connection).await?;
+    let events = load_recent(connection).await?;
+    let addresses = load_addresses(connection).await?;
+
     Ok(StoredState {
         catalogs: Vec::new(),
         running_stacks: Vec::new(),
@@ -63,61 +89,75 @@ pub(super) async fn load(
 /// Returns the last incarnation; `None` in a new database.
 pub(super) async fn incarnation(
     connection: &mut SqliteConnection,
-) -> LoadedRows<Option<Incarnation>> {
-    let row: Option<Vec<u8>> = sql::query_scalar("SELECT value FROM single WHERE name = ?")
-        .bind(rows::INCARNATION)
-        .fetch_optional(connection)
-        .await?;
-    let decode_number = |sealed: Vec<u8>| {
-        let bytes = unseal(&[rows::INCARNATION.as_bytes()], &sealed)?.try_into().ok()?;
-        Some(Incarnation(u64::from_be_bytes(bytes)))
-    };
-    Ok(row.map(|sealed| decode_number(sealed).ok_or(BadRow("single"))).transpose())
+) -> Result<Option<Incarnation>, LoadError> {
+    let Some(sealed) = read_single(rows::INCARNATION, connection).await? else { return Ok(None) };
+
+    let value = unseal(&[rows::INCARNATION.as_bytes()], &sealed).ok_or(BadRow("single"))?;
+    let bytes: [u8; 8] = value.try_into().map_err(|_length| BadRow("single"))?;
+    Ok(Some(Incarnation(u64::from_be_bytes(bytes))))
 }
 
-/// Content of a table, or a damaged row, or an error of SQLite.
-pub(super) type LoadedRows<T> = Result<Result<T, BadRow>, sql::Error>;
-
+/// Decodes the row `name` of the table `single`, which holds values that exist only once.
 async fn load_single<T: DeserializeOwned>(
     name: &'static str,
     connection: &mut SqliteConnection,
-) -> LoadedRows<Option<T>> {
-    let row: Option<Vec<u8>> = sql::query_scalar("SELECT value FROM single WHERE name = ?")
+) -> Result<Option<T>, LoadError> {
+    let Some(sealed) = read_single(name, connection).await? else { return Ok(None) };
+
+    Ok(Some(decode_sealed(&[name.as_bytes()], &sealed, "single")?))
+}
+
+/// Returns the sealed bytes in the row `name` of the table `single`.
+async fn read_single(
+    name: &'static str,
+    connection: &mut SqliteConnection,
+) -> Result<Option<Vec<u8>>, sql::Error> {
+    sql::query_scalar("SELECT value FROM single WHERE name = ?")
         .bind(name)
         .fetch_optional(connection)
-        .await?;
-    let decode_row = |sealed: Vec<u8>| decode_sealed(&[name.as_bytes()], &sealed, "single");
-    Ok(row.map(decode_row).transpose())
+        .await
 }
 
-async fn load_shared(connection: &mut SqliteConnection) -> LoadedRows<Vec<SharedWrite>> {
+async fn load_shared(connection: &mut SqliteConnection) -> Result<Vec<SharedWrite>, LoadError> {
     let rows: Vec<(Vec<u8>, Vec<u8>, Vec<u8>)> =
         sql::query_as("SELECT key, stamp, value FROM shared").fetch_all(connection).await?;
-    let decode_row = |(key, stamp, value): (Vec<u8>, Vec<u8>, Vec<u8>)| {
-        let (value, signature) = decode_sealed(&[&key, &stamp], &value, "shared")?;
-        let key = decode(&key, "shared")?;
-        Ok(SharedWrite { key, stamp: decode(&stamp, "shared")?, value, signature })
-    };
-    Ok(rows.into_iter().map(decode_row).collect())
+
+    let mut writes = Vec::new();
+    for (key, stamp, sealed) in rows {
+        let (value, signature) = decode_sealed(&[&key, &stamp], &sealed, "shared")?;
+        writes.push(SharedWrite {
+            key: decode(&key, "shared")?,
+            stamp: decode(&stamp, "shared")?,
+            value,
+            signature,
+        });
+    }
+
+    Ok(writes)
 }
 
+/// Reads a table that maps names to sealed bodies. `query` must select these two columns.
 async fn load_named<T: DeserializeOwned>(
     table: &'static str,
     query: &'static str,
     connection: &mut SqliteConnection,
-) -> LoadedRows<Vec<(Name, T)>> {
+) -> Result<Vec<(Name, T)>, LoadError> {
     let rows: Vec<(String, Vec<u8>)> = sql::query_as(query).fetch_all(connection).await?;
-    let decode_row = |(name, body): (String, Vec<u8>)| {
-        let body = decode_sealed(&[name.as_bytes()], &body, table)?;
-        Ok((Name::new(&name).map_err(|_invalid| BadRow(table))?, body))
-    };
-    Ok(rows.into_iter().map(decode_row).collect())
+
+    let mut entries = Vec::new();
+    for (name, sealed) in rows {
+        let body = decode_sealed(&[name.as_bytes()], &sealed, table)?;
+        let name = Name::new(&name).map_err(|_invalid| BadRow(table))?;
+        entries.push((name, body));
+    }
+
+    Ok(entries)
 }
 
 /// Returns the range of stored events of each node.
 pub(super) async fn extents(
     connection: &mut SqliteConnection,
-) -> LoadedRows<BTreeMap<NodeId, SeqRange>> {
+) -> Result<BTreeMap<NodeId, SeqRange>, LoadError> {
     // Node id, the recorded first and last number, and the least and greatest number in the table
     // of events.
     type RangeRow = (Vec<u8>, i64, i64, Option<i64>, Option<i64>);
@@ -129,52 +169,60 @@ pub(super) async fn extents(
     )
     .fetch_all(connection)
     .await?;
-    let number = |number: i64| u64::try_from(number).map_err(|_negative| BadRow("node"));
-    let decode_row = |(node, first, last, min_seq, max_seq): RangeRow| {
-        if min_seq.unwrap_or(first) != first || max_seq.unwrap_or(last) != last {
-            return Err(BadRow("node"));
+
+    let mut ranges = BTreeMap::new();
+    for (node, first, last, min_seq, max_seq) in rows {
+        // The recorded range must match the stored events, unless all of them were removed.
+        if min_seq.is_some_and(|seq| seq != first) || max_seq.is_some_and(|seq| seq != last) {
+            return Err(BadRow("node").into());
         }
-        let range = SeqRange { first: number(first)?, last: number(last)? };
-        Ok((node_of(&node, "node")?, range))
-    };
-    Ok(rows.into_iter().map(decode_row).collect())
+
+        let range = SeqRange { first: number_of(first, "node")?, last: number_of(last, "node")? };
+        ranges.insert(node_of(&node, "node")?, range);
+    }
+
+    Ok(ranges)
 }
 
-/// Size limit in bytes of the newest events that a node starts with.
-const MAX_RECENT_BYTES: usize = 8 * 1024 * 1024;
-
-async fn load_recent(connection: &mut SqliteConnection) -> LoadedRows<Vec<Arc<EventRecord>>> {
+/// Returns the newest events of all nodes, oldest first.
+async fn load_recent(
+    connection: &mut SqliteConnection,
+) -> Result<Vec<Arc<EventRecord>>, LoadError> {
     let mut sql = QueryBuilder::<Sqlite>::new(format!(
         "SELECT {COLUMNS} FROM {JOINS} ORDER BY e.wall DESC, e.counter DESC, n.node DESC LIMIT "
     ));
     sql.push_bind(i64::try_from(EventStore::RECENT_CAPACITY).unwrap_or(i64::MAX));
     let query = sql.build();
+
     let mut rows = query.fetch(connection);
     let mut events = Vec::new();
     let mut size = 0;
     while let Some(row) = rows.try_next().await?
         && size <= MAX_RECENT_BYTES
     {
-        match events::event_of(&row) {
-            Ok(event) => {
-                size += event.weight();
-                events.push(event);
-            }
-            Err(error) => return Ok(Err(error)),
-        }
+        let event = events::event_of(&row)?;
+        size += event.weight();
+        events.push(event);
     }
+
     events.reverse();
-    Ok(Ok(events))
+    Ok(events)
 }
 
-async fn load_addresses(connection: &mut SqliteConnection) -> LoadedRows<Vec<StoredAddresses>> {
+async fn load_addresses(
+    connection: &mut SqliteConnection,
+) -> Result<Vec<StoredAddresses>, LoadError> {
     let rows: Vec<(Vec<u8>, String, String)> =
         sql::query_as("SELECT node, lobby, fabric FROM address").fetch_all(connection).await?;
-    let to_list = |text: String| text.lines().map(str::to_owned).collect();
-    let decode_row = |(node, lobby, fabric): (Vec<u8>, String, String)| {
-        Ok((node_of(&node, "address")?, to_list(lobby), to_list(fabric)))
-    };
-    Ok(rows.into_iter().map(decode_row).collect())
+
+    let mut addresses = Vec::new();
+    for (node, lobby, fabric) in rows {
+        let lobby: Vec<String> = lobby.lines().map(str::to_owned).collect();
+        let fabric: Vec<String> = fabric.lines().map(str::to_owned).collect();
+        addresses.push((node_of(&node, "address")?, lobby, fabric));
+    }
+
+    Ok(addresses)
 }
 
 /// Verifies and decodes a sealed value.
@@ -183,7 +231,8 @@ fn decode_sealed<T: DeserializeOwned>(
     sealed: &[u8],
     table: &'static str,
 ) -> Result<T, BadRow> {
-    decode(unseal(row, sealed).ok_or(BadRow(table))?, table)
+    let value = unseal(row, sealed).ok_or(BadRow(table))?;
+    decode(value, table)
 }
 
 fn decode<T: DeserializeOwned>(bytes: &[u8], table: &'static str) -> Result<T, BadRow> {

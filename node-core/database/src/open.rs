@@ -1,4 +1,8 @@
-//! Opens a store, and offers the operations of an open one.
+//! Opens the store, and defines the handle through which the node uses it.
+//!
+//! Writes are queued as jobs for a single writer, which reports their outcomes as `StoreEvent`s.
+//! Reads go through a small pool of read-only connections. A reader that finds damage tells the
+//! writer, which then rejects all further writes.
 
 use std::{path::Path, sync::Arc, time::Duration};
 
@@ -58,10 +62,13 @@ pub enum Edge {
 /// Open store; cheap to clone.
 #[derive(Clone, Debug)]
 pub struct Store {
+    /// Queue of the writer.
     jobs: mpsc::Sender<WriterJob>,
+    /// Channel for the outcomes of appends; the handle uses it only after the writer has ended.
     events: mpsc::Sender<StoreEvent>,
     readers: SqlitePool,
     path: Arc<Path>,
+    /// Number of commits that contained events.
     commits: watch::Receiver<u64>,
     fault: watch::Receiver<Option<StoreFault>>,
     /// Search for damage after the start.
@@ -69,8 +76,8 @@ pub struct Store {
 }
 
 impl Store {
-    /// Opens or creates the database of node `own_id` at `path`, and reads the data for the start of
-    /// the node. The outcomes of appends are sent to `events`, in order.
+    /// Opens or creates the database of node `own_id` at `path`, and reads the data for the start
+    /// of the node. The outcomes of appends are sent to `events`, in order.
     ///
     /// # Errors
     ///
@@ -83,6 +90,7 @@ impl Store {
         Self::open_with(path, own_id, events, writer_options(path)).await
     }
 
+    /// Opens the store with the given options for its writing connection.
     pub(super) async fn open_with(
         path: &Path,
         own_id: NodeId,
@@ -90,25 +98,33 @@ impl Store {
         options: SqliteConnectOptions,
     ) -> Result<(Self, StoredState), StoreError> {
         let sql_error = |source| StoreError::from_sql(path, source);
+
+        // The first checks only read, so that a refused database is left unchanged (S4).
         let mut recovery_file = RecoveryFileWriter::find(path, own_id)?;
         check_existing(path, &recovery_file).await?;
+
         let mut connection = options.clone().connect().await.map_err(sql_error)?;
         schema::migrate(&mut connection, path).await?;
         integrity::check_all_but_events(&mut connection, path).await?;
+
+        // A database that replaces a quarantined one starts with the data of the recovery file.
         recovery_file.fill(&mut connection).await.map_err(sql_error)?;
         let stored_state = load(&mut connection, path).await?;
         recovery_file.compare(path, &stored_state)?;
         let ids = Ids::load(&mut connection).await.map_err(sql_error)?;
+
         let readers = SqlitePoolOptions::new()
             .max_connections(MAX_READERS)
             .min_connections(0)
             .connect_lazy_with(base_options(path).read_only(true).row_buffer_size(ROW_BUFFER_SIZE));
+
         let (jobs, queue) = mpsc::channel(QUEUE_CAPACITY);
         let (commits, commit_receiver) = watch::channel(0);
         let (fault_sender, fault) = watch::channel(None);
         let file = DatabaseFile { connection, options, ids, recovery_file };
         let writer = StoreWriter::new(file, queue, events.clone(), commits, fault_sender);
         writer.start().map_err(|error| sql_error(error.into()))?;
+
         let check = Task::spawn(check_after_start(readers.clone(), jobs.downgrade()));
         let store = Self {
             jobs,
@@ -135,7 +151,8 @@ impl Store {
         let (reply, answer) = oneshot::channel();
         // If the writer has ended, the failed send drops the reply channel, which ends the wait
         // below.
-        drop(self.jobs.send(WriterJob::NextIncarnation(now, reply)).await);
+        let _ = self.jobs.send(WriterJob::NextIncarnation(now, reply)).await;
+
         answer
             .await
             .unwrap_or(Err(sql::Error::WorkerCrashed))
@@ -266,9 +283,11 @@ impl Store {
         {
             self.on_damage(fault);
         }
+
         result
     }
 
+    /// Tells the writer that the database is damaged.
     pub(super) fn on_damage(&self, fault: String) {
         // The report may be dropped if the queue is full, because the next reader finds the damage
         // again.
@@ -278,8 +297,9 @@ impl Store {
     /// Waits until all jobs queued before are on disk or have failed.
     pub async fn flush(&self) {
         let (reply, answer) = oneshot::channel();
-        drop(self.jobs.send(WriterJob::Flush(reply)).await);
-        let _writer_gone = answer.await;
+        // Both steps fail only if the writer has ended, and then there is nothing to wait for.
+        let _ = self.jobs.send(WriterJob::Flush(reply)).await;
+        let _ = answer.await;
     }
 
     /// Waits until all jobs queued before are on disk or have failed, and closes every connection.
@@ -288,15 +308,18 @@ impl Store {
     /// The writing connection closes last, so that SQLite merges its log into the database.
     pub async fn close(self) {
         self.readers.close().await;
+
         let (reply, answer) = oneshot::channel();
-        drop(self.jobs.send(WriterJob::Close(reply)).await);
-        let _writer_gone = answer.await;
+        // Both steps fail only if the writer has ended already.
+        let _ = self.jobs.send(WriterJob::Close(reply)).await;
+        let _ = answer.await;
     }
 }
 
 /// Searches all events for damage, once after the start of the node.
 async fn check_after_start(readers: SqlitePool, jobs: mpsc::WeakSender<WriterJob>) {
     tokio::time::sleep(CHECK_DELAY).await;
+
     if let Some(fault) = integrity::fault_in_events(&readers).await
         && let Some(jobs) = jobs.upgrade()
     {
@@ -304,6 +327,7 @@ async fn check_after_start(readers: SqlitePool, jobs: mpsc::WeakSender<WriterJob
     }
 }
 
+/// Returns the options that reading and writing connections share.
 pub(super) fn base_options(path: &Path) -> SqliteConnectOptions {
     SqliteConnectOptions::new()
         .filename(path)
@@ -311,12 +335,17 @@ pub(super) fn base_options(path: &Path) -> SqliteConnectOptions {
         .disable_statement_logging()
 }
 
+/// Returns the options of the writing connection, which syncs every commit.
 pub(super) fn writer_options(path: &Path) -> SqliteConnectOptions {
+    let mut options = base_options(path).create_if_missing(true);
+
     // `auto_vacuum` is set only for a new file. Setting it again would write to a file that may be
     // damaged.
-    let is_new = path.metadata().map_or(true, |file| file.len() == 0);
-    let options = base_options(path).create_if_missing(true);
-    let options = if is_new { options.auto_vacuum(SqliteAutoVacuum::Incremental) } else { options };
+    let has_content = path.metadata().is_ok_and(|file| file.len() > 0);
+    if !has_content {
+        options = options.auto_vacuum(SqliteAutoVacuum::Incremental);
+    }
+
     options
         .journal_mode(SqliteJournalMode::Wal)
         .synchronous(SqliteSynchronous::Full)
@@ -333,19 +362,24 @@ pub(super) async fn check_existing(
     if !tokio::fs::try_exists(path).await.unwrap_or(false) {
         return Ok(());
     }
+
     let sql_error = |source| StoreError::from_sql(path, source);
     let mut connection = base_options(path).read_only(true).connect().await.map_err(sql_error)?;
     let format_version = schema::format(&mut connection).await.map_err(sql_error)?;
     schema::check(path, format_version)?;
-    if format_version == 0 && recovery_file.expects_database() {
+
+    let is_empty = format_version == 0;
+    if is_empty && recovery_file.expects_database() {
         return Err(StoreError::Damaged { path: path.to_owned(), source: Damage::Gone });
     }
+
     if format_version == schema::FORMAT
-        && let Ok(Ok(Some(incarnation))) = load::incarnation(&mut connection).await
-        && let Ok(Ok(ranges)) = load::extents(&mut connection).await
+        && let Ok(Some(incarnation)) = load::incarnation(&mut connection).await
+        && let Ok(ranges) = load::extents(&mut connection).await
         && recovery_file.expects_newer_data(incarnation, &ranges)
     {
         return Err(StoreError::Damaged { path: path.to_owned(), source: Damage::Older });
     }
+
     Ok(())
 }

@@ -37,7 +37,9 @@ pub fn outdated_format(path: &Path) -> Option<i64> {
 
     // After a crash, the latest first page may be only in the log.
     let format = format.max(format_in_log(path).unwrap_or(0));
-    (1..OLDEST_FORMAT).contains(&format).then_some(format)
+
+    // Format 0 is an empty database, not an outdated one.
+    if (1..OLDEST_FORMAT).contains(&format) { Some(format) } else { None }
 }
 
 /// Returns the highest format in the write-ahead log of the database at `path`.
@@ -50,17 +52,25 @@ fn format_in_log(path: &Path) -> Option<i64> {
 
     let mut format = None;
     for frame in log.get(LOG_HEADER_LEN..)?.chunks_exact(frame_len) {
-        if number_at(frame, 0) == Some(1) {
-            format = format.max(format_in_page(frame.get(FRAME_HEADER_LEN..)?));
+        let is_first_page = number_at(frame, 0) == Some(1);
+        if is_first_page {
+            let page = frame.get(FRAME_HEADER_LEN..)?;
+            format = format.max(format_in_page(page));
         }
     }
     format
 }
 
+/// Returns the format in the first page of a database; `None` for any other bytes.
 fn format_in_page(page: &[u8]) -> Option<i64> {
-    number_at(page, FORMAT_OFFSET).filter(|_| page.starts_with(MAGIC)).map(i64::from)
+    if !page.starts_with(MAGIC) {
+        return None;
+    }
+
+    number_at(page, FORMAT_OFFSET).map(i64::from)
 }
 
+/// Reads the big-endian number at `offset`.
 fn number_at(bytes: &[u8], offset: usize) -> Option<u32> {
     Some(u32::from_be_bytes(*bytes.get(offset..)?.first_chunk()?))
 }

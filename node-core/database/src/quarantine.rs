@@ -1,4 +1,8 @@
 //! Quarantine of a damaged database, or of a database of a later version, while no node uses it.
+//!
+//! A *quarantine* moves the files aside, so that the next start creates an empty database, which
+//! the other members refill. The recovery file stays, and keeps the node a member of its cluster.
+//! The commands `covey node store quarantine` and `covey node store refill` call this module.
 
 use std::{
     collections::BTreeMap,
@@ -78,6 +82,7 @@ pub async fn quarantine_database(
         Err(StoreError::Damaged { .. }) => {}
         Err(error) => return Err(error.into()),
     }
+
     let recovery_path = RecoveryFile::path_for(path);
     let recovery = match RecoveryFile::read(&recovery_path)? {
         FoundRecoveryFile::Intact(recovery) => *recovery,
@@ -92,8 +97,10 @@ pub async fn quarantine_database(
     };
     let knows_cluster = recovery.profile.is_some();
     let has_other_members = has_other_members(&recovery, own_id);
+
     #[cfg(windows)]
     wait_until_closed(path).await;
+
     // The recovery file is marked first, because a missing database is refused without that mark.
     RecoveryFile { is_quarantined: true, ..recovery }.write(&recovery_path)?;
     let quarantine_path = with_suffix(path, &format!("{QUARANTINE_INFIX}{:016}", now.0));
@@ -102,15 +109,16 @@ pub async fn quarantine_database(
         rename(&with_suffix(path, companion), &with_suffix(&quarantine_path, companion))?;
     }
     delete_oldest(path)?;
+
     Ok(QuarantinedDatabase {
-        path: was_moved.then_some(quarantine_path),
+        path: if was_moved { Some(quarantine_path) } else { None },
         knows_cluster,
         has_other_members,
     })
 }
 
-/// Moves the database at `path`, which a later version wrote, and the folder of the Raft stores into
-/// the new folder `target`. The next start creates empty stores, which the members refill.
+/// Moves the database at `path`, which a later version wrote, and the folder of the Raft stores
+/// into the new folder `target`. The next start creates empty stores, which the members refill.
 ///
 /// # Errors
 ///
@@ -127,6 +135,7 @@ pub async fn quarantine_later_stores(
         Err(error) => return Err(error.into()),
         Ok(()) => return Err(QuarantineDatabaseError::NotLater),
     }
+
     let recovery_path = RecoveryFile::path_for(path);
     let FoundRecoveryFile::Intact(recovery) = RecoveryFile::read(&recovery_path)? else {
         return Err(QuarantineDatabaseError::NoMembers);
@@ -134,17 +143,19 @@ pub async fn quarantine_later_stores(
     if !has_other_members(&recovery, own_id) {
         return Err(QuarantineDatabaseError::NoMembers);
     }
+
     #[cfg(windows)]
     wait_until_closed(path).await;
-    let move_away = |from: &Path| rename(from, &target.join(from.file_name().unwrap_or_default()));
+
     fs::create_dir(target)?;
     // The database goes last, so that an interrupted command can be repeated.
-    move_away(raft_folder)?;
+    move_into(raft_folder, target)?;
     RecoveryFile { is_quarantined: true, ..*recovery }.write(&recovery_path)?;
-    move_away(path)?;
+    move_into(path, target)?;
     for companion in COMPANION_SUFFIXES {
-        move_away(&with_suffix(path, companion))?;
+        move_into(&with_suffix(path, companion), target)?;
     }
+
     Ok(())
 }
 
@@ -162,11 +173,14 @@ async fn wait_until_closed(path: &Path) {
     }
 }
 
+/// Returns `true` if the recovery file names a member other than `own_id`.
 fn has_other_members(recovery: &RecoveryFile, own_id: NodeId) -> bool {
+    // Several writers may have written one key. After sorting, the latest write wins in the map.
     let mut writes: Vec<_> = recovery.members.values().collect();
     writes.sort_by_key(|write| write.stamp);
     let latest_values: BTreeMap<&SharedKey, &SharedValue> =
         writes.into_iter().map(|write| (&write.key, &write.value)).collect();
+
     latest_values.into_iter().any(|(key, value)| {
         matches!(key, SharedKey::Member(node) if *node != own_id) && *value != SharedValue::Deleted
     })
@@ -179,27 +193,38 @@ async fn examine(path: &Path, own_id: NodeId) -> Result<(), StoreError> {
         return Ok(());
     }
     check_existing(path, &recovery_file).await?;
+
     let sql_error = |source| StoreError::from_sql(path, source);
-    let damaged = |source| Err(StoreError::Damaged { path: path.to_owned(), source });
     let pool = SqlitePool::connect_lazy_with(base_options(path).read_only(true));
     let mut connection = pool.acquire().await.map_err(sql_error)?;
+
     if let Some(fault) = fault_in_pages(&mut connection).await.map_err(sql_error)? {
-        return damaged(Damage::Page(fault));
+        return Err(damaged_page(path, fault));
     }
+    // The remaining checks need the tables of the current format.
     if schema::format(&mut connection).await.map_err(sql_error)? < schema::FORMAT {
         return Ok(());
     }
+
     let stored_state = load(&mut connection, path).await?;
     recovery_file.compare(path, &stored_state)?;
     drop(connection);
-    let check = match statistics::check(&pool).await {
-        Ok(check) => check,
-        Err(error) => return damaged(Damage::Page(error.to_string())),
-    };
+
+    let check =
+        statistics::check(&pool).await.map_err(|error| damaged_page(path, error.to_string()))?;
     pool.close().await;
-    check.faults.into_iter().next().map_or(Ok(()), |fault| damaged(Damage::Page(fault)))
+
+    match check.faults.into_iter().next() {
+        Some(fault) => Err(damaged_page(path, fault)),
+        None => Ok(()),
+    }
 }
 
+fn damaged_page(path: &Path, fault: String) -> StoreError {
+    StoreError::Damaged { path: path.to_owned(), source: Damage::Page(fault) }
+}
+
+/// Returns the first fault that SQLite's own check finds.
 async fn fault_in_pages(connection: &mut SqliteConnection) -> Result<Option<String>, sql::Error> {
     let report: Vec<String> = sql::query_scalar("PRAGMA quick_check").fetch_all(connection).await?;
     Ok(report.into_iter().find(|line| line != "ok"))
@@ -220,10 +245,18 @@ fn rename(from: &Path, to: &Path) -> io::Result<bool> {
     }
 }
 
+/// Moves a file or folder into `folder`, if it exists.
+fn move_into(path: &Path, folder: &Path) -> io::Result<()> {
+    rename(path, &folder.join(path.file_name().unwrap_or_default()))?;
+    Ok(())
+}
+
+/// Deletes all quarantined copies of the database at `path` but the newest `MAX_QUARANTINED`.
 fn delete_oldest(path: &Path) -> io::Result<()> {
     let folder = path.parent().unwrap_or(Path::new("."));
     let prefix = with_suffix(Path::new(path.file_name().unwrap_or_default()), QUARANTINE_INFIX);
     let prefix = prefix.to_string_lossy();
+
     let mut quarantined_paths = Vec::new();
     for entry in fs::read_dir(folder)? {
         let name = entry?.file_name().to_string_lossy().into_owned();
@@ -232,16 +265,23 @@ fn delete_oldest(path: &Path) -> io::Result<()> {
             quarantined_paths.push(folder.join(name));
         }
     }
+
+    // The names end with the zero-padded time of the quarantine, so they sort by age.
     quarantined_paths.sort();
     for old_path in quarantined_paths.iter().rev().skip(MAX_QUARANTINED) {
         fs::remove_file(old_path)?;
-        for companion in COMPANION_SUFFIXES.map(|suffix| with_suffix(old_path, suffix)) {
-            match fs::remove_file(companion) {
-                Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
-                Ok(()) | Err(_) => {}
+        tracing::debug!(path = %old_path.display(), "deleted an old quarantined database");
+
+        for suffix in COMPANION_SUFFIXES {
+            if let Err(error) = fs::remove_file(with_suffix(old_path, suffix))
+                && error.kind() != ErrorKind::NotFound
+            {
+                return Err(error);
             }
         }
     }
+
+    // Syncing the folder also makes the caller's renames durable.
     #[cfg(unix)]
     fs::File::open(folder)?.sync_all()?;
     Ok(())

@@ -1,4 +1,8 @@
 //! Queries of stored events.
+//!
+//! `page` serves searches: it filters the events of all nodes, and pages through them in time order
+//! with a cursor. `load` serves replication: it returns consecutive events of one *origin*, the
+//! node that recorded and numbered them.
 
 use std::{collections::BTreeSet, str::FromStr, sync::Arc};
 
@@ -75,6 +79,17 @@ pub struct EventCursor {
     event: EventId,
 }
 
+impl EventCursor {
+    /// Parses the text form, `<wall>.<counter>.<event id>`.
+    fn parse(text: &str) -> Option<Self> {
+        let mut parts = text.splitn(3, '.');
+        let wall = Wall(parts.next()?.parse().ok()?);
+        let counter = parts.next()?.parse().ok()?;
+        let event = parts.next()?.parse().ok()?;
+        Some(Self { wall, counter, event })
+    }
+}
+
 /// Error for a text that is not a valid cursor. Valid cursors come from `StoreEventPage::next`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("expected a cursor that a page of events gave")]
@@ -90,14 +105,7 @@ impl FromStr for EventCursor {
     type Err = CursorError;
 
     fn from_str(text: &str) -> Result<Self, CursorError> {
-        let parse = || {
-            let mut parts = text.splitn(3, '.');
-            let wall = Wall(parts.next()?.parse().ok()?);
-            let counter = parts.next()?.parse().ok()?;
-            let event = parts.next()?.parse().ok()?;
-            Some(Self { wall, counter, event })
-        };
-        parse().ok_or(CursorError)
+        Self::parse(text).ok_or(CursorError)
     }
 }
 
@@ -127,21 +135,24 @@ pub(super) async fn load(
     sql.push_bind(origin.0.to_vec()).push(") AND e.seq >= ").push_bind(column(first));
     sql.push(" ORDER BY e.seq LIMIT ").push_bind(i64::from(limit));
     let query = sql.build();
+
     let mut rows = query.fetch(pool);
-    let mut events = Vec::new();
+    let mut events: Vec<Arc<EventRecord>> = Vec::new();
     let mut size = 0;
     let mut next_seq = first;
     while let Some(row) = rows.try_next().await? {
         let event = event_of(&row)?;
         size += event.weight();
-        let is_batch_complete =
-            events.last().is_some_and(|last: &Arc<EventRecord>| last.ends_batch());
+
+        let is_batch_complete = events.last().is_some_and(|last| last.ends_batch());
         if !event.follows(next_seq) || (is_batch_complete && size > REPAIR_SIZE) {
             break;
         }
+
         next_seq = event.seq + 1;
         events.push(event);
     }
+
     Ok(events)
 }
 
@@ -151,47 +162,42 @@ pub(super) async fn page(
     query: &StoreEventQuery,
 ) -> Result<StoreEventPage, EventReadError> {
     let kinds = match kind_ids(pool, &query.kinds).await? {
+        // No stored event has any of the requested kinds.
         Some(kinds) if kinds.is_empty() => return Ok(StoreEventPage::default()),
-        kinds => kinds,
+        Some(kinds) => kinds,
+        None => Vec::new(),
     };
+
     let limit = query.limit.clamp(1, StoreEventQuery::MAX_LIMIT);
     // One extra row shows that another page follows.
     let row_limit = limit + 1;
+
     let mut sql = QueryBuilder::<Sqlite>::new("");
-    match kinds {
-        Some(kinds) if kinds.len() <= StoreEventQuery::MAX_KINDS => {
-            sql.push("SELECT * FROM (");
-            for (i, kind) in kinds.iter().enumerate() {
-                sql.push(if i == 0 { "" } else { " UNION ALL " });
-                sql.push("SELECT * FROM (");
-                push_select(&mut sql, query, &[*kind]);
-                sql.push(" LIMIT ").push_bind(row_limit).push(")");
-            }
-            sql.push(")");
-            let direction = query.order.sql();
-            sql.push(format!(" ORDER BY wall {direction}, counter {direction}, origin {direction}, seq {direction}"));
-        }
-        kinds => push_select(&mut sql, query, kinds.as_deref().unwrap_or_default()),
+    if kinds.is_empty() || kinds.len() > StoreEventQuery::MAX_KINDS {
+        push_select(&mut sql, query, &kinds);
+    } else {
+        push_union(&mut sql, query, &kinds, row_limit);
     }
     sql.push(" LIMIT ").push_bind(row_limit);
     let statement = sql.build().persistent(false);
+
     let mut rows = statement.fetch(pool);
-    let mut events = Vec::new();
+    let mut page = StoreEventPage::default();
     let mut size = 0;
-    let mut has_more = false;
     while let Some(row) = rows.try_next().await? {
         let event = event_of(&row)?;
         size += event.weight();
-        if events.len() == limit as usize
-            || (size > StoreEventQuery::MAX_SIZE && !events.is_empty())
-        {
-            has_more = true;
+
+        // The first event is returned whatever its size, so that paging makes progress.
+        let is_too_large = size > StoreEventQuery::MAX_SIZE && !page.events.is_empty();
+        if page.events.len() == limit as usize || is_too_large {
+            page.next = page.events.last().map(|last| cursor(last));
             break;
         }
-        events.push(event);
+        page.events.push(event);
     }
-    let next = events.last().filter(|_| has_more).map(|event| cursor(event));
-    Ok(StoreEventPage { events, next })
+
+    Ok(page)
 }
 
 /// Returns the database ids of the kinds that match `patterns`; `None` if there are no patterns,
@@ -203,6 +209,7 @@ async fn kind_ids(
     if patterns.is_empty() {
         return Ok(None);
     }
+
     let mut sql = QueryBuilder::<Sqlite>::new("SELECT id FROM kind WHERE FALSE");
     for kind in patterns {
         if kind == "reported" {
@@ -210,6 +217,7 @@ async fn kind_ids(
             sql.push(" OR instr(name, '.') > 0");
             continue;
         }
+
         let type_name = kind.strip_suffix('.').unwrap_or(kind);
         sql.push(" OR name = ").push_bind(type_name.to_owned());
         if kind.contains('.') {
@@ -218,6 +226,7 @@ async fn kind_ids(
             sql.push(" AND name < ").push_bind(format!("{type_name}/")).push(")");
         }
     }
+
     Ok(Some(sql.build_query_scalar().persistent(false).fetch_all(pool).await?))
 }
 
@@ -230,6 +239,30 @@ impl EventOrder {
     }
 }
 
+/// Appends a sorted union of one indexed subquery per kind, each with at most `row_limit` rows.
+fn push_union(
+    sql: &mut QueryBuilder<Sqlite>,
+    query: &StoreEventQuery,
+    kinds: &[i64],
+    row_limit: u32,
+) {
+    sql.push("SELECT * FROM (");
+    for (index, kind) in kinds.iter().enumerate() {
+        if index > 0 {
+            sql.push(" UNION ALL ");
+        }
+        sql.push("SELECT * FROM (");
+        push_select(sql, query, &[*kind]);
+        sql.push(" LIMIT ").push_bind(row_limit).push(")");
+    }
+    sql.push(")");
+
+    let direction = query.order.sql();
+    sql.push(format!(
+        " ORDER BY wall {direction}, counter {direction}, origin {direction}, seq {direction}"
+    ));
+}
+
 /// Appends a sorted `SELECT` of the events with one of `kinds`, or of all events if `kinds` is
 /// empty.
 ///
@@ -239,6 +272,7 @@ fn push_select(sql: &mut QueryBuilder<Sqlite>, query: &StoreEventQuery, kinds: &
         "SELECT {COLUMNS}, e.wall AS wall, e.counter AS counter, n.node AS origin, e.seq AS seq \
          FROM {JOINS} WHERE TRUE"
     ));
+
     match kinds {
         [] => {}
         [kind] => {
@@ -255,60 +289,74 @@ fn push_select(sql: &mut QueryBuilder<Sqlite>, query: &StoreEventQuery, kinds: &
             sql.push(")");
         }
     }
+
     push_filters(sql, query);
-    let bounds = [(query.before, "<=", "<"), (query.after, ">=", ">")];
-    for (position, inclusive_op, exclusive_op) in bounds {
-        let Some(position) = position else { continue };
-        let wall = column(position.wall.0);
-        let counter = i64::from(position.counter);
-        // The first condition lets SQLite seek in the index. The second one orders events with
-        // equal stamps by origin and sequence number.
-        sql.push(format!(" AND (e.wall, e.counter) {inclusive_op} ("));
-        sql.push_bind(wall).push(", ").push_bind(counter);
-        sql.push(format!(") AND (e.wall, e.counter, n.node, e.seq) {exclusive_op} ("));
-        sql.push_bind(wall).push(", ").push_bind(counter).push(", ");
-        sql.push_bind(position.event.origin.0.to_vec()).push(", ");
-        sql.push_bind(column(position.event.seq)).push(")");
+    if let Some(before) = query.before {
+        push_bound(sql, "<", before);
     }
+    if let Some(after) = query.after {
+        push_bound(sql, ">", after);
+    }
+
     let direction = query.order.sql();
     sql.push(format!(
         " ORDER BY e.wall {direction}, e.counter {direction}, n.node {direction}, e.seq {direction}"
     ));
 }
 
+/// Appends the condition that an event lies before (`<`) or after (`>`) the cursor `bound`.
+fn push_bound(sql: &mut QueryBuilder<Sqlite>, operator: &'static str, bound: EventCursor) {
+    let wall = column(bound.wall.0);
+    let counter = i64::from(bound.counter);
+
+    // The first condition is inclusive, and lets SQLite seek in the index.
+    sql.push(format!(" AND (e.wall, e.counter) {operator}= ("));
+    sql.push_bind(wall).push(", ").push_bind(counter).push(")");
+
+    // The second condition orders events with equal stamps by origin and sequence number.
+    sql.push(format!(" AND (e.wall, e.counter, n.node, e.seq) {operator} ("));
+    sql.push_bind(wall).push(", ").push_bind(counter).push(", ");
+    sql.push_bind(bound.event.origin.0.to_vec()).push(", ");
+    sql.push_bind(column(bound.event.seq)).push(")");
+}
+
 /// Appends the conditions of `query`, except those on kinds and cursors.
 fn push_filters(sql: &mut QueryBuilder<Sqlite>, query: &StoreEventQuery) {
     let node_subquery = "(SELECT id FROM node WHERE node = ";
+
     if let Some(origin) = query.origin {
         // The unary `+` keeps SQLite from using the index by origin, which is not in time order.
         sql.push(format!(" AND +e.origin = {node_subquery}"))
             .push_bind(origin.0.to_vec())
             .push(")");
     }
+
     if let Some(agent) = &query.agent {
-        // An event about several agents has `SEVERAL_AGENTS` in its column, and names the agents only in
-        // its JSON.
+        // An event about several agents has `SEVERAL_AGENTS` in its column, and names the agents
+        // only in its JSON.
         sql.push(" AND e.agent IN (").push_bind(agent.as_str().to_owned());
-        sql.push(", ")
-            .push_bind(SEVERAL_AGENTS)
-            .push(") AND (e.agent <> ")
-            .push_bind(SEVERAL_AGENTS);
+        sql.push(", ").push_bind(SEVERAL_AGENTS).push(")");
+        sql.push(" AND (e.agent <> ").push_bind(SEVERAL_AGENTS);
         sql.push(" OR instr(e.fact, ").push_bind(format!("\"{agent}\"")).push(") > 0)");
     }
+
     if let Some(correlation) = &query.correlation {
         sql.push(" AND e.correlation = ").push_bind(correlation.clone());
     }
+
     if let Some(parent) = query.parent {
         sql.push(format!(" AND e.parent_node = {node_subquery}"))
             .push_bind(parent.origin.0.to_vec());
         sql.push(") AND e.parent_seq = ").push_bind(column(parent.seq));
     }
+
     if let Some(text) = &query.text {
         // Escapes the text as in the stored JSON, and strips the surrounding quotes.
         let json = serde_json::Value::from(text.as_str()).to_string().to_ascii_lowercase();
         let escaped_text = json.get(1..json.len().saturating_sub(1)).unwrap_or_default();
         sql.push(" AND instr(lower(e.fact), ").push_bind(escaped_text.to_owned()).push(") > 0");
     }
+
     if let Some(since) = query.since {
         sql.push(" AND e.wall >= ").push_bind(column(since.0));
     }

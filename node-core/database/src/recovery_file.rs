@@ -1,7 +1,9 @@
 //! Recovery file: data that a node needs to return to its cluster after the loss of its database.
 //!
-//! With this file, the node remains the same member, and never reuses an incarnation or an event
-//! sequence number.
+//! With this file, the node remains the same member, and never reuses an *incarnation* (the number
+//! of one of its starts) or an event sequence number. Sequence numbers are reserved in blocks, so
+//! that the file need not be written for every event. The file also shows when the database has
+//! lost recent writes.
 
 use std::{
     collections::BTreeMap,
@@ -24,7 +26,7 @@ use tokio::{task::spawn_blocking, time::Instant};
 use super::{
     columns::StoredAddresses,
     error::{Damage, StoreError},
-    load,
+    load::{self, LoadError},
     rows::{self, RecordBatch, SharedSlot},
     sql::{self, Connection as _, SqliteConnection},
 };
@@ -75,6 +77,7 @@ impl RecoveryFile {
     /// content.
     fn with_batch(&self, batch: &RecordBatch) -> Option<Self> {
         let mut content = self.clone();
+
         if batch.clear_shared {
             content.members.clear();
         }
@@ -84,13 +87,15 @@ impl RecoveryFile {
                 None => content.members.remove(slot),
             };
         }
+
         if let Some(profile) = &batch.profile {
             content.profile = Some(profile.clone());
         }
         if let Some(addresses) = &batch.addresses {
             content.addresses.clone_from(addresses);
         }
-        (content != *self).then_some(content)
+
+        if content == *self { None } else { Some(content) }
     }
 
     /// Reads the file at `path`.
@@ -102,12 +107,18 @@ impl RecoveryFile {
             }
             Err(error) => return Err(error),
         };
-        let verified_parts =
-            bytes.split_at_checked(Self::CHECKSUM_LEN).filter(|(sum, body)| *sum == checksum(body));
-        Ok(match verified_parts.map(|(_, body)| wire::decode(body)) {
-            Some(Ok(content)) => FoundRecoveryFile::Intact(Box::new(content)),
-            Some(Err(wire::DecodeError::Version(format))) => FoundRecoveryFile::OtherFormat(format),
-            Some(Err(_)) | None => FoundRecoveryFile::Damaged,
+
+        let Some((sum, body)) = bytes.split_at_checked(Self::CHECKSUM_LEN) else {
+            return Ok(FoundRecoveryFile::Damaged);
+        };
+        if sum != checksum(body) {
+            return Ok(FoundRecoveryFile::Damaged);
+        }
+
+        Ok(match wire::decode(body) {
+            Ok(content) => FoundRecoveryFile::Intact(Box::new(content)),
+            Err(wire::DecodeError::Version(format)) => FoundRecoveryFile::OtherFormat(format),
+            Err(_) => FoundRecoveryFile::Damaged,
         })
     }
 
@@ -132,6 +143,13 @@ fn checksum(body: &[u8]) -> [u8; RecoveryFile::CHECKSUM_LEN] {
     sum
 }
 
+/// Block of event sequence numbers that was reserved in the file.
+#[derive(Clone, Copy, Debug)]
+struct Reservation {
+    size: u64,
+    made_at: Instant,
+}
+
 /// Updates the recovery file of an open database.
 #[derive(Debug)]
 pub(super) struct RecoveryFileWriter {
@@ -140,15 +158,16 @@ pub(super) struct RecoveryFileWriter {
     content: RecoveryFile,
     /// Number of this node's last event in the database.
     last_event: u64,
-    /// Size and time of the last reservation of event sequence numbers.
-    last_reservation: (u64, Option<Instant>),
+    last_reservation: Option<Reservation>,
     /// Deadline for writing `last_event` to the file; `None` if no write is scheduled.
     due: Option<Instant>,
 }
 
 impl RecoveryFileWriter {
-    /// Minimum and maximum count of sequence numbers in one reservation.
-    const RESERVATION_RANGE: (u64, u64) = (64, 65_536);
+    /// Minimum count of sequence numbers in one reservation.
+    const MIN_RESERVATION: u64 = 64;
+    /// Maximum count of sequence numbers in one reservation.
+    const MAX_RESERVATION: u64 = 65_536;
     /// Time that a reservation should last. If one is used up sooner, the next is twice as large.
     const RESERVATION_SPAN: Duration = Duration::from_secs(10);
     /// Maximum delay between the commit of an event and its record in the file. If a crash
@@ -158,11 +177,11 @@ impl RecoveryFileWriter {
     /// Reads the recovery file of node `me`, before the database at `path` is opened.
     pub(super) fn find(path: &Path, me: NodeId) -> Result<Self, StoreError> {
         let file = RecoveryFile::path_for(path);
-        let read_result = RecoveryFile::read(&file);
-        let read_result =
-            read_result.map_err(|error| StoreError::from_sql(path, sql::Error::Io(error)))?;
+        let found = RecoveryFile::read(&file)
+            .map_err(|error| StoreError::from_sql(path, sql::Error::Io(error)))?;
         let database_exists = path.metadata().is_ok_and(|file| file.len() > 0);
-        let content = match read_result {
+
+        let content = match found {
             FoundRecoveryFile::Missing => RecoveryFile::default(),
             FoundRecoveryFile::OtherFormat(version) => {
                 return Err(unsupported_format(file, version));
@@ -170,15 +189,18 @@ impl RecoveryFileWriter {
             FoundRecoveryFile::Intact(content) if database_exists || content.is_quarantined => {
                 *content
             }
+            // `compare` rebuilds the content from the database.
             FoundRecoveryFile::Damaged if database_exists => {
                 tracing::warn!(path = %file.display(), "recovery file cannot be read");
                 RecoveryFile::default()
             }
+            // The node has run here, and its database is gone without a known quarantine.
             FoundRecoveryFile::Intact(_) | FoundRecoveryFile::Damaged => {
                 return Err(StoreError::Damaged { path: path.to_owned(), source: Damage::Gone });
             }
         };
-        Ok(Self { path: file, me, content, last_event: 0, last_reservation: (0, None), due: None })
+
+        Ok(Self { path: file, me, content, last_event: 0, last_reservation: None, due: None })
     }
 
     /// Returns `true` if the database must exist, with at least one incarnation.
@@ -193,10 +215,12 @@ impl RecoveryFileWriter {
         incarnation: Incarnation,
         ranges: &BTreeMap<NodeId, SeqRange>,
     ) -> bool {
-        let content = &self.content;
-        !content.is_quarantined
-            && (incarnation < content.incarnation
-                || self.last_own_seq(ranges) < content.durable_seq)
+        if self.content.is_quarantined {
+            return false;
+        }
+
+        incarnation < self.content.incarnation
+            || self.last_own_seq(ranges) < self.content.durable_seq
     }
 
     /// Returns the sequence number of this node's last event in `ranges`, or 0.
@@ -206,23 +230,35 @@ impl RecoveryFileWriter {
 
     /// Copies the recovery file into a new database that replaces a quarantined one.
     pub(super) async fn fill(&self, connection: &mut SqliteConnection) -> Result<(), sql::Error> {
-        if !self.content.is_quarantined || !matches!(load::incarnation(connection).await?, Ok(None))
-        {
+        if !self.content.is_quarantined {
             return Ok(());
         }
+
+        // Only a database without an incarnation is new. A damaged row is reported when the
+        // database is loaded.
+        match load::incarnation(connection).await {
+            Ok(None) => {}
+            Ok(Some(_)) | Err(LoadError::Row(_)) => return Ok(()),
+            Err(LoadError::Sql(error)) => return Err(error),
+        }
+
         let mut transaction = connection.begin().await?;
         let RecoveryFile { incarnation, reserved_seq, profile, members, addresses, .. } =
             &self.content;
         let incarnation_bytes = incarnation.0.to_be_bytes().to_vec();
         rows::write_single(rows::INCARNATION, incarnation_bytes, &mut transaction).await?;
+
+        // Any reserved number may have been used in the lost database (S6).
         let first_seq = wire::encode(&reserved_seq.saturating_add(1));
         rows::write_single(rows::EVENTS_FROM, first_seq, &mut transaction).await?;
+
         if let Some(profile) = profile {
             rows::write_single(rows::PROFILE, wire::encode(profile), &mut transaction).await?;
         }
         let writes: Vec<&SharedWrite> = members.values().collect();
         rows::write_shared(&writes, &mut transaction).await?;
         rows::write_addresses(addresses, &mut transaction).await?;
+
         transaction.commit().await
     }
 
@@ -232,18 +268,22 @@ impl RecoveryFileWriter {
         if self.expects_newer_data(loaded.incarnation, &loaded.event_extents) {
             return Err(StoreError::Damaged { path: path.to_owned(), source: Damage::Older });
         }
-        let previous = &self.content;
+
+        let members = loaded
+            .shared
+            .iter()
+            .filter(|write| rows::is_in_recovery_file(&write.key))
+            .map(|write| ((write.key.clone(), write.stamp.node), write.clone()))
+            .collect();
         let last_seq = self.last_own_seq(&loaded.event_extents);
+
         self.last_event = last_seq;
-        let members = loaded.shared.iter().filter(|write| rows::is_in_recovery_file(&write.key));
         self.content = RecoveryFile {
             incarnation: loaded.incarnation,
-            reserved_seq: previous.reserved_seq.max(last_seq),
+            reserved_seq: self.content.reserved_seq.max(last_seq),
             durable_seq: last_seq,
             profile: loaded.profile.clone(),
-            members: members
-                .map(|write| ((write.key.clone(), write.stamp.node), write.clone()))
-                .collect(),
+            members,
             addresses: loaded.addresses.clone(),
             is_quarantined: false,
         };
@@ -258,27 +298,30 @@ impl RecoveryFileWriter {
     /// Writes the changes of a batch to the file before the batch is committed. No event is thus
     /// published with a sequence number above the bound in the file.
     pub(super) async fn prepare(&mut self, batch: &RecordBatch) -> io::Result<()> {
-        let unreserved_seq = batch
-            .last_of(self.me)
-            .filter(|unreserved_seq| *unreserved_seq > self.content.reserved_seq);
+        let unreserved_seq = batch.last_of(self.me).filter(|seq| *seq > self.content.reserved_seq);
         let new_content = self.content.with_batch(batch);
         if unreserved_seq.is_none() && new_content.is_none() {
             return Ok(());
         }
+
         let mut content = new_content.unwrap_or_else(|| self.content.clone());
         if let Some(unreserved_seq) = unreserved_seq {
             content.reserved_seq = unreserved_seq.saturating_add(self.next_reservation());
             content.durable_seq = self.last_event;
         }
+
         self.save(content).await
     }
 
     /// Takes note of a committed batch, and schedules an update of the file if the batch has new
     /// events of this node.
     pub(super) fn on_written(&mut self, batch: &RecordBatch) {
-        self.last_event = self.last_event.max(batch.last_of(self.me).unwrap_or(0));
-        if self.last_event > self.content.durable_seq {
-            self.due.get_or_insert_with(|| Instant::now() + Self::RECORD_DELAY);
+        if let Some(seq) = batch.last_of(self.me) {
+            self.last_event = self.last_event.max(seq);
+        }
+
+        if self.last_event > self.content.durable_seq && self.due.is_none() {
+            self.due = Some(Instant::now() + Self::RECORD_DELAY);
         }
     }
 
@@ -294,27 +337,32 @@ impl RecoveryFileWriter {
         if self.last_event <= self.content.durable_seq {
             return Ok(());
         }
+
         self.save(RecoveryFile { durable_seq: self.last_event, ..self.content.clone() }).await
     }
 
     /// Returns the size of the next reservation: twice the last size if that was used up within
     /// `RESERVATION_SPAN`, otherwise the minimum.
     fn next_reservation(&mut self) -> u64 {
-        let (min_size, max_size) = Self::RESERVATION_RANGE;
         let now = Instant::now();
-        let (size, reserved_at) = self.last_reservation;
-        let was_used_up_early = reserved_at
-            .is_some_and(|reserved_at| now.duration_since(reserved_at) < Self::RESERVATION_SPAN);
-        let size = if was_used_up_early { size.saturating_mul(2).min(max_size) } else { min_size };
-        self.last_reservation = (size, Some(now));
+        let size = match self.last_reservation {
+            Some(last) if now.duration_since(last.made_at) < Self::RESERVATION_SPAN => {
+                last.size.saturating_mul(2).min(Self::MAX_RESERVATION)
+            }
+            _ => Self::MIN_RESERVATION,
+        };
+
+        self.last_reservation = Some(Reservation { size, made_at: now });
         size
     }
 
+    /// Replaces the file, and adopts `content` only if the write succeeds.
     async fn save(&mut self, content: RecoveryFile) -> io::Result<()> {
         let path = self.path.clone();
         let content_copy = content.clone();
         let result = spawn_blocking(move || content_copy.write(&path)).await;
         result.map_err(io::Error::other)??;
+
         self.content = content;
         Ok(())
     }

@@ -1,4 +1,8 @@
 //! Removal of the oldest events.
+//!
+//! The node sets an age limit and a size limit, and the writer calls `expire` between two commits.
+//! Each call removes only a chunk, because appends wait meanwhile. The events of each *origin*, the
+//! node that recorded them, are removed from the front, so that the rest has no gaps (S5).
 
 use covey_node_logic::outbox::Expiry;
 use covey_types::NodeId;
@@ -26,6 +30,25 @@ pub(super) struct ExpiredEvents {
     pub(super) more: bool,
 }
 
+/// Limit on the removal of this node's own events, whose newest are on no other disk.
+#[derive(Clone, Copy)]
+struct OwnLimit {
+    /// Database id of this node; 0, which matches no event, if the node has no id yet.
+    origin: i64,
+    /// Last sequence number that may be removed.
+    last: i64,
+}
+
+/// Events to remove for one origin.
+struct Removal {
+    /// Database id of the origin.
+    origin: i64,
+    /// Node id of the origin, as stored.
+    node: Vec<u8>,
+    /// Last sequence number to remove.
+    last: i64,
+}
+
 /// Size of the events in bytes: used pages of the file, without the content of the other tables.
 pub(super) async fn size(connection: &mut SqliteConnection) -> Result<u64, sql::Error> {
     let size: i64 = sql::query_scalar(
@@ -36,6 +59,7 @@ pub(super) async fn size(connection: &mut SqliteConnection) -> Result<u64, sql::
     )
     .fetch_one(connection)
     .await?;
+
     Ok(u64::try_from(size).unwrap_or(0))
 }
 
@@ -46,25 +70,30 @@ pub(super) async fn expire(
     expiry: Expiry,
 ) -> Result<ExpiredEvents, sql::Error> {
     let mut transaction = connection.begin().await?;
-    let own_limit = own_limits(&mut transaction, expiry.own).await?;
+    let own_limit = find_own_limit(&mut transaction, expiry).await?;
     let mut removals = find_expired_events(&mut transaction, expiry, own_limit).await?;
     if removals.is_empty() {
         removals = find_surplus_events(&mut transaction, expiry, own_limit).await?;
     }
+
     let mut outcome = ExpiredEvents::default();
-    for (origin, node, last) in removals {
+    for Removal { origin, node, last } in removals {
         let deletion = sql::query("DELETE FROM event WHERE origin = ? AND seq <= ?")
             .bind(origin)
             .bind(last)
             .execute(&mut *transaction)
             .await?;
         let first = first_after(origin, last, &mut transaction).await?;
+
         outcome.more |= deletion.rows_affected() > 0;
-        if let (Ok(node), Ok(first)) = (node_of(&node, "node"), u64::try_from(first)) {
+        if let Ok(node) = node_of(&node, "node")
+            && let Ok(first) = u64::try_from(first)
+        {
             outcome.firsts.push((node, first));
         }
     }
     transaction.commit().await?;
+
     if outcome.more {
         release_free_pages(connection, expiry.bytes / SLACK_DIVISOR).await?;
     }
@@ -99,7 +128,9 @@ async fn release_free_pages(
     )
     .fetch_one(&mut *connection)
     .await?;
-    let pages = free_pages - column(spare_bytes) / page_size.max(1);
+
+    let spare_pages = column(spare_bytes) / page_size.max(1);
+    let pages = free_pages - spare_pages;
     if pages > 0 {
         let vacuum = AssertSqlSafe(format!("PRAGMA incremental_vacuum({pages})"));
         sql::raw_sql(vacuum).execute(connection).await?;
@@ -107,29 +138,27 @@ async fn release_free_pages(
     Ok(())
 }
 
-/// Database id of this node, and the last of its events that may be removed.
-async fn own_limits(
+async fn find_own_limit(
     connection: &mut SqliteConnection,
-    (node, last): (NodeId, u64),
-) -> Result<(i64, i64), sql::Error> {
+    expiry: Expiry,
+) -> Result<OwnLimit, sql::Error> {
+    let (node, last) = expiry.own;
     let id: Option<i64> = sql::query_scalar("SELECT id FROM node WHERE node = ?")
         .bind(node.0.to_vec())
         .fetch_optional(connection)
         .await?;
-    Ok((id.unwrap_or(0), column(last)))
+
+    Ok(OwnLimit { origin: id.unwrap_or(0), last: column(last) })
 }
 
-/// Events to remove for one origin: its database id, its node id, and the last sequence number to
-/// remove.
-type Removal = (i64, Vec<u8>, i64);
-
 /// Finds the events that are older than the age limit, up to the first younger one of each node.
-/// This node's events are included only up to `own_last`.
+/// This node's events are included only up to `own_limit`.
 async fn find_expired_events(
     connection: &mut SqliteConnection,
     expiry: Expiry,
-    (own_id, own_last): (i64, i64),
+    own_limit: OwnLimit,
 ) -> Result<Vec<Removal>, sql::Error> {
+    // Only a node whose first event has expired has anything to remove.
     let before = column(expiry.before.0);
     let nodes: Vec<(i64, Vec<u8>, i64)> = sql::query_as(
         "SELECT n.id, n.node, n.first FROM node n \
@@ -138,9 +167,10 @@ async fn find_expired_events(
     .bind(before)
     .fetch_all(&mut *connection)
     .await?;
+
     let mut removals = Vec::new();
     for (id, node, first) in nodes {
-        let (last, first_young_seq): (i64, Option<i64>) = sql::query_as(
+        let (chunk_end, first_young_seq): (i64, Option<i64>) = sql::query_as(
             "SELECT max(seq), min(seq) FILTER (WHERE wall >= ?) FROM \
              (SELECT seq, wall FROM event WHERE origin = ? AND seq >= ? ORDER BY seq LIMIT ?)",
         )
@@ -150,12 +180,20 @@ async fn find_expired_events(
         .bind(CHUNK_SIZE)
         .fetch_one(&mut *connection)
         .await?;
-        let last = first_young_seq.map_or(last, |first_young_seq| first_young_seq - 1);
-        let last = if id == own_id { last.min(own_last) } else { last };
+
+        let mut last = match first_young_seq {
+            Some(seq) => seq - 1,
+            None => chunk_end,
+        };
+        if id == own_limit.origin {
+            last = last.min(own_limit.last);
+        }
+
         if last >= first {
-            removals.push((id, node, last));
+            removals.push(Removal { origin: id, node, last });
         }
     }
+
     Ok(removals)
 }
 
@@ -163,28 +201,34 @@ async fn find_expired_events(
 async fn find_surplus_events(
     connection: &mut SqliteConnection,
     expiry: Expiry,
-    (own_id, own_last): (i64, i64),
+    own_limit: OwnLimit,
 ) -> Result<Vec<Removal>, sql::Error> {
     let size = size(&mut *connection).await?;
     if size <= expiry.bytes {
         return Ok(Vec::new());
     }
+
     let count: i64 = sql::query_scalar("SELECT coalesce(sum(last - first + 1), 0) FROM node")
         .fetch_one(&mut *connection)
         .await?;
-    let surplus = u128::from(size - (expiry.bytes - expiry.bytes / SLACK_DIVISOR));
+    let target_size = expiry.bytes - expiry.bytes / SLACK_DIVISOR;
+    let surplus = u128::from(size - target_size);
+
     // Converts the surplus in bytes to a number of events, by their average size.
     let removal_count = surplus * u128::try_from(count).unwrap_or(0) / u128::from(size);
     let removal_count = i64::try_from(removal_count).unwrap_or(CHUNK_SIZE).clamp(1, CHUNK_SIZE);
-    sql::query_as(
+
+    let rows: Vec<(i64, Vec<u8>, i64)> = sql::query_as(
         "SELECT n.id, n.node, max(e.seq) FROM ( \
              SELECT origin, seq FROM event \
              WHERE NOT (origin = ? AND seq > ?) ORDER BY wall, counter LIMIT ? \
          ) e JOIN node n ON n.id = e.origin GROUP BY n.id",
     )
-    .bind(own_id)
-    .bind(own_last)
+    .bind(own_limit.origin)
+    .bind(own_limit.last)
     .bind(removal_count)
     .fetch_all(connection)
-    .await
+    .await?;
+
+    Ok(rows.into_iter().map(|(origin, node, last)| Removal { origin, node, last }).collect())
 }

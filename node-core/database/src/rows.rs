@@ -1,4 +1,9 @@
 //! Conversion of records to rows.
+//!
+//! The writer collects the records of several appends in a `RecordBatch`, and writes the batch in
+//! one transaction. Events are by far the most frequent records, so they are inserted many rows at
+//! a time. A *shared value* is a last-writer-wins value that all members replicate; it has one row
+//! for each node that wrote it.
 
 use std::{
     collections::BTreeMap,
@@ -43,16 +48,20 @@ pub(super) type SharedSlot = (SharedKey, NodeId);
 /// same key.
 #[derive(Debug, Default)]
 pub(super) struct RecordBatch {
+    /// Whether all stored shared values are deleted before `shared` is written.
     pub(super) clear_shared: bool,
     /// Writes of shared values; `None` deletes the row.
     shared: BTreeMap<SharedSlot, Option<SharedWrite>>,
+    /// States of agents; `None` deletes the row.
     snapshots: BTreeMap<Name, Option<Snapshot>>,
+    /// Variables of this node alone; `None` deletes the row.
     locals: BTreeMap<Name, Option<LocalVariable>>,
     writes_since: Option<(Wall, u32)>,
     pub(super) profile: Option<Profile>,
     events: Vec<Arc<EventRecord>>,
     /// New first sequence number for each origin; earlier events are deleted.
     first_seqs: BTreeMap<NodeId, u64>,
+    /// Replacement for the whole address book.
     pub(super) addresses: Option<Vec<StoredAddresses>>,
 }
 
@@ -62,15 +71,21 @@ impl RecordBatch {
             StoreRecord::Shared(write) => {
                 self.shared.insert((write.key.clone(), write.stamp.node), Some(write));
             }
-            StoreRecord::ForgetShared(key, writer) => drop(self.shared.insert((key, writer), None)),
+            StoreRecord::ForgetShared(key, writer) => {
+                self.shared.insert((key, writer), None);
+            }
             StoreRecord::ClearShared => {
                 self.clear_shared = true;
                 self.shared.clear();
                 self.writes_since = None;
             }
             StoreRecord::WritesSince(since) => self.writes_since = Some(since),
-            StoreRecord::Local(name, variable) => drop(self.locals.insert(name, variable)),
-            StoreRecord::Snapshot(name, snapshot) => drop(self.snapshots.insert(name, snapshot)),
+            StoreRecord::Local(name, variable) => {
+                self.locals.insert(name, variable);
+            }
+            StoreRecord::Snapshot(name, snapshot) => {
+                self.snapshots.insert(name, snapshot);
+            }
             StoreRecord::Profile(profile) => self.profile = Some(profile),
             StoreRecord::Event(event) => self.events.push(event),
             StoreRecord::EventsFrom { origin, first } => {
@@ -131,6 +146,7 @@ impl RecordBatch {
         if let Some(since) = &self.writes_since {
             write_single(WRITES_SINCE, wire::encode(since), connection).await?;
         }
+
         let writes: Vec<&SharedWrite> = self.shared.values().flatten().collect();
         write_shared(&writes, connection).await?;
         for ((key, writer), write) in &self.shared {
@@ -142,6 +158,7 @@ impl RecordBatch {
                     .await?;
             }
         }
+
         for (name, snapshot) in &self.snapshots {
             let body = snapshot.as_ref().map(wire::encode);
             write_named(BodyTable::Snapshot, name, body, connection).await?;
@@ -153,14 +170,17 @@ impl RecordBatch {
         if let Some(profile) = &self.profile {
             write_single(PROFILE, wire::encode(profile), connection).await?;
         }
+
         let size = write_events(&self.events, ids, connection).await?;
         for (origin, first) in &self.first_seqs {
             let origin = ids.node(*origin, connection).await?;
             write_start(origin, column(*first), connection).await?;
         }
+
         if let Some(addresses) = &self.addresses {
             write_addresses(addresses, connection).await?;
         }
+
         Ok(size)
     }
 }
@@ -225,6 +245,7 @@ async fn write_named(
         }
         None => sql::query(table.delete()).bind(name),
     };
+
     query.execute(connection).await?;
     Ok(())
 }
@@ -247,6 +268,7 @@ pub(super) async fn write_shared(
         insert.push(
             " ON CONFLICT (key, writer) DO UPDATE SET stamp = excluded.stamp, value = excluded.value",
         );
+
         execute(insert, rows.len(), connection).await?;
     }
     Ok(())
@@ -263,6 +285,7 @@ async fn write_events(
 ) -> Result<u64, sql::Error> {
     let mut size = 0;
     let mut last_seqs = BTreeMap::new();
+
     let mut chunks = events.chunks(ROWS_PER_INSERT);
     let mut next_chunk = chunks.next().map(encode_events).transpose()?;
     while let Some(events) = next_chunk {
@@ -273,10 +296,13 @@ async fn write_events(
             last_seqs.insert(row.origin, row.seq);
             rows.push(row);
         }
+
         // SQLite inserts on another thread, so the next chunk is encoded in the meantime.
         let encode_next = async { chunks.next().map(encode_events).transpose() };
         ((), next_chunk) = try_join!(biased; insert_events(rows, connection), encode_next)?;
     }
+
+    // The table `node` records the range of each origin's events.
     for (origin, last) in last_seqs {
         sql::query("UPDATE node SET last = max(last, ?) WHERE id = ?")
             .bind(last)
@@ -284,6 +310,7 @@ async fn write_events(
             .execute(&mut *connection)
             .await?;
     }
+
     Ok(size)
 }
 
@@ -291,16 +318,17 @@ fn encode_events(events: &[Arc<EventRecord>]) -> Result<Vec<EncodedEvent<'_>>, s
     events.iter().map(|event| EncodedEvent::new(event)).collect()
 }
 
+/// Inserts one chunk of events with a single statement.
 async fn insert_events(
     rows: Vec<EventRow>,
     connection: &mut SqliteConnection,
 ) -> Result<(), sql::Error> {
-    let source = rows.first().map(EventRow::origin_and_actor);
-    if let Some(source) = source
-        && rows.iter().all(|row| row.is_plain() && row.origin_and_actor() == source)
+    if let Some(&EventRow { origin, actor, .. }) = rows.first()
+        && rows.iter().all(|row| row.is_plain() && row.origin == origin && row.actor == actor)
     {
-        return insert_plain(rows, source, connection).await;
+        return insert_plain(rows, origin, actor, connection).await;
     }
+
     let count = rows.len();
     let mut insert = QueryBuilder::<Sqlite>::new(
         "INSERT OR ROLLBACK INTO event (origin, seq, wall, counter, kind, actor, agent, \
@@ -315,12 +343,13 @@ async fn insert_events(
             .push_bind(event.actor)
             .push_bind(event.agent)
             .push_bind(event.correlation)
-            .push_bind(event.parent.map(|(node, _)| node))
-            .push_bind(event.parent.map(|(_, seq)| seq))
+            .push_bind(event.parent_node)
+            .push_bind(event.parent_seq)
             .push_bind(event.payload_json)
             .push_bind(event.sum);
     });
     insert.push(" ON CONFLICT (origin, seq) DO NOTHING");
+
     execute(insert, count, connection).await
 }
 
@@ -328,16 +357,19 @@ async fn insert_events(
 /// common case is faster, because it binds fewer parameters.
 async fn insert_plain(
     rows: Vec<EventRow>,
-    (origin, actor): (i64, Option<i64>),
+    origin: i64,
+    actor: Option<i64>,
     connection: &mut SqliteConnection,
 ) -> Result<(), sql::Error> {
     static FULL_INSERT_SQL: LazyLock<String> = LazyLock::new(|| plain_insert_sql(ROWS_PER_INSERT));
+
     let count = rows.len();
     let text = if count == ROWS_PER_INSERT {
         FULL_INSERT_SQL.as_str().into_sql_str()
     } else {
         AssertSqlSafe(plain_insert_sql(count)).into_sql_str()
     };
+
     let mut insert = sql::query(text).bind(origin).bind(actor);
     for row in rows {
         insert = insert
@@ -348,13 +380,16 @@ async fn insert_plain(
             .bind(row.payload_json)
             .bind(row.sum);
     }
+
     insert.persistent(is_cacheable(count)).execute(connection).await?;
     Ok(())
 }
 
 /// Returns the SQL of [`insert_plain`].
-fn plain_insert_sql(rows: usize) -> String {
-    let rows = vec!["(?, ?, ?, ?, ?, ?)"; rows].join(", ");
+fn plain_insert_sql(row_count: usize) -> String {
+    let rows = vec!["(?, ?, ?, ?, ?, ?)"; row_count].join(", ");
+
+    // Without `WHERE true`, SQLite would parse the `ON` as part of a join.
     format!(
         "INSERT OR ROLLBACK INTO event (origin, actor, seq, wall, counter, kind, fact, sum) \
          SELECT ?, ?, * FROM (VALUES {rows}) WHERE true ON CONFLICT (origin, seq) DO NOTHING"
@@ -372,6 +407,7 @@ async fn write_start(
         .bind(first)
         .execute(&mut *connection)
         .await?;
+
     sql::query("UPDATE node SET first = ?1, last = max(last, ?1 - 1) WHERE id = ?2")
         .bind(first)
         .bind(origin)
@@ -380,12 +416,14 @@ async fn write_start(
     Ok(())
 }
 
+/// Replaces the address book.
 pub(super) async fn write_addresses(
-    rows: &[StoredAddresses],
+    addresses: &[StoredAddresses],
     connection: &mut SqliteConnection,
 ) -> Result<(), sql::Error> {
     sql::query("DELETE FROM address").execute(&mut *connection).await?;
-    for rows in rows.chunks(ROWS_PER_INSERT) {
+
+    for rows in addresses.chunks(ROWS_PER_INSERT) {
         let mut insert =
             QueryBuilder::<Sqlite>::new("INSERT OR REPLACE INTO address (node, lobby, fabric) ");
         insert.push_values(rows, |mut row, (node, lobby, fabric)| {
@@ -393,6 +431,7 @@ pub(super) async fn write_addresses(
         });
         execute(insert, rows.len(), connection).await?;
     }
+
     Ok(())
 }
 

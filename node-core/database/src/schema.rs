@@ -1,5 +1,8 @@
-//! Formats of the database: the tables of the oldest readable one, and a migration step for each
-//! later one.
+//! Formats of the database, and migrations between them.
+//!
+//! The *format* is a version number, kept in SQLite's `user_version`. A new database gets the
+//! tables of the oldest readable format, and then passes through the same migration steps as an
+//! existing database.
 
 use std::{
     io::ErrorKind,
@@ -14,6 +17,7 @@ use super::{
 
 /// Oldest readable format.
 pub(super) const OLDEST_FORMAT: i64 = 9;
+/// Statements that create the tables of `OLDEST_FORMAT`.
 const TABLES: &str = include_str!("../migrations/0009_tables.sql");
 
 /// Migration steps: step `n` leads from format `OLDEST_FORMAT + n` to the next.
@@ -23,7 +27,8 @@ const TABLES: &str = include_str!("../migrations/0009_tables.sql");
 /// even one that is only `SELECT 1`.
 ///
 /// `covey node store refill` passes this check, and replaces only the database and the Raft stores.
-/// Such a change must therefore also raise the format of the recovery file, which stops that command.
+/// Such a change must therefore also raise the format of the recovery file, which stops that
+/// command.
 pub(super) const STEPS: &[&str] = &[];
 
 /// Format that this version writes.
@@ -35,6 +40,7 @@ pub(super) fn check(path: &Path, found: i64) -> Result<(), StoreError> {
     if found == 0 || (OLDEST_FORMAT..=FORMAT).contains(&found) {
         return Ok(());
     }
+
     Err(StoreError::Format { path: path.to_owned(), found, known: FORMAT })
 }
 
@@ -43,8 +49,9 @@ pub(super) async fn migrate(
     connection: &mut SqliteConnection,
     path: &Path,
 ) -> Result<(), StoreError> {
-    let migrated = apply_migrations(connection, path, STEPS).await;
-    migrated.map_err(|source| StoreError::from_sql(path, source))
+    apply_migrations(connection, path, STEPS)
+        .await
+        .map_err(|source| StoreError::from_sql(path, source))
 }
 
 /// Applies the missing steps, each atomically. A database that is not empty is backed up first.
@@ -54,11 +61,17 @@ pub(super) async fn apply_migrations(
     steps: &[&'static str],
 ) -> Result<(), sql::Error> {
     let current_format = format(connection).await?;
-    let all_steps = (OLDEST_FORMAT..).zip(once(&TABLES).chain(steps));
-    let missing_steps: Vec<_> = all_steps.filter(|(format, _)| *format > current_format).collect();
+
+    // Each step is paired with the format it leads to. Creating the tables is the first step.
+    let all_steps = once(&TABLES).chain(steps);
+    let missing_steps: Vec<_> =
+        (OLDEST_FORMAT..).zip(all_steps).filter(|(format, _)| *format > current_format).collect();
+
     if current_format > 0 && !missing_steps.is_empty() {
+        tracing::info!(from = current_format, "migrating the database to a later format");
         write_backup(connection, &copy_of(path, current_format)).await?;
     }
+
     for (format, step) in missing_steps {
         let mut transaction = connection.begin().await?;
         sql::raw_sql(*step).execute(&mut *transaction).await?;
@@ -66,6 +79,7 @@ pub(super) async fn apply_migrations(
         sql::raw_sql(set_version).execute(&mut *transaction).await?;
         transaction.commit().await?;
     }
+
     Ok(())
 }
 
@@ -79,10 +93,12 @@ async fn write_backup(
     backup_path: &Path,
 ) -> Result<(), sql::Error> {
     // A backup from before a crash may be incomplete.
-    match std::fs::remove_file(backup_path) {
-        Err(error) if error.kind() != ErrorKind::NotFound => return Err(error.into()),
-        Ok(()) | Err(_) => {}
+    if let Err(error) = std::fs::remove_file(backup_path)
+        && error.kind() != ErrorKind::NotFound
+    {
+        return Err(error.into());
     }
+
     let backup_path = backup_path.to_string_lossy().into_owned();
     sql::query("VACUUM INTO ?").bind(backup_path).execute(connection).await?;
     Ok(())

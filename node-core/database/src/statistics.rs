@@ -1,18 +1,21 @@
 //! Statistics of the stored events, and a check for damage.
+//!
+//! The check runs on request and before a quarantine. It is more thorough than the check in
+//! `integrity`, which runs after every start: it also decodes every event and looks for gaps.
 
 use std::path::Path;
 
-use covey_types::{NodeId, Wall};
+use covey_types::{NodeId, Wall, event::EventRecord};
 use futures::TryStreamExt as _;
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
 use super::{
-    columns::{column, node_of},
+    columns::{column, node_of, number_of},
     error::{BadRow, EventReadError},
-    events::{COLUMNS, JOINS, agent_of, event_of, has_valid_checksum, kind_of},
+    events::{COLUMNS, JOINS, agent_of, event_of, has_valid_checksum, kind_of, position},
     retention,
-    sql::{self, QueryBuilder, Row as _, Sqlite, SqlitePool},
+    sql::{self, QueryBuilder, Row as _, Sqlite, SqlitePool, SqliteRow},
 };
 
 /// Ranges and size of the stored events.
@@ -59,6 +62,7 @@ impl EventCheck {
     }
 }
 
+/// Returns the statistics of the database at `path`, which `pool` reads.
 pub(super) async fn statistics(
     pool: &SqlitePool,
     path: &Path,
@@ -73,28 +77,43 @@ pub(super) async fn statistics(
     )
     .fetch_all(pool)
     .await?;
-    let to_unsigned = |number: i64| u64::try_from(number).map_err(|_negative| BadRow("node"));
-    let to_origin = |(node, first, last, oldest, newest): NodeRow| {
-        let wall = |wall: Option<i64>| wall.map(to_unsigned).transpose().map(|wall| wall.map(Wall));
-        Ok(EventOrigin {
+
+    let mut origins = Vec::new();
+    for (node, first, last, oldest, newest) in rows {
+        origins.push(EventOrigin {
             node: node_of(&node, "node")?,
-            first: to_unsigned(first)?,
-            last: to_unsigned(last)?,
-            oldest: wall(oldest)?,
-            newest: wall(newest)?,
-        })
-    };
-    let origins = rows.into_iter().map(to_origin).collect::<Result<_, BadRow>>()?;
+            first: number_of(first, "node")?,
+            last: number_of(last, "node")?,
+            oldest: wall_of(oldest)?,
+            newest: wall_of(newest)?,
+        });
+    }
+
     let mut connection = pool.acquire().await?;
     let bytes = retention::size(&mut connection).await?;
     let file_bytes = tokio::fs::metadata(path).await.map_err(sql::Error::Io)?.len();
     Ok(StoreEventStatistics { bytes, file_bytes, origins })
 }
 
+/// Converts the value of a nullable column to a time.
+fn wall_of(value: Option<i64>) -> Result<Option<Wall>, BadRow> {
+    match value {
+        Some(millis) => Ok(Some(Wall(number_of(millis, "node")?))),
+        None => Ok(None),
+    }
+}
+
+/// Checks the pages of the file, the ranges of the events, and every single event.
 pub(super) async fn check(pool: &SqlitePool) -> Result<EventCheck, EventReadError> {
     let mut check = EventCheck::default();
+
     let report: Vec<String> = sql::query_scalar("PRAGMA quick_check").fetch_all(pool).await?;
-    report.into_iter().filter(|line| line != "ok").for_each(|line| check.add_fault(line));
+    for line in report {
+        if line != "ok" {
+            check.add_fault(line);
+        }
+    }
+
     check_contiguity(pool, &mut check).await?;
     check_facts(pool, &mut check).await?;
     Ok(check)
@@ -105,6 +124,7 @@ pub(super) async fn check(pool: &SqlitePool) -> Result<EventCheck, EventReadErro
 async fn check_contiguity(pool: &SqlitePool, check: &mut EventCheck) -> Result<(), EventReadError> {
     let nodes: Vec<(i64, Vec<u8>, i64, i64)> =
         sql::query_as("SELECT id, node, first, last FROM node").fetch_all(pool).await?;
+
     for (id, node, first, last) in nodes {
         let (count, min_seq, max_seq): (i64, Option<i64>, Option<i64>) =
             sql::query_as("SELECT count(*), min(seq), max(seq) FROM event WHERE origin = ?")
@@ -112,10 +132,11 @@ async fn check_contiguity(pool: &SqlitePool, check: &mut EventCheck) -> Result<(
                 .fetch_one(pool)
                 .await?;
         check.events += u64::try_from(count).unwrap_or(0);
+
         let lost_count = count_lost_events(pool, id).await?;
-        let is_contiguous = count + lost_count == last - first + 1
-            && (count == 0 || (min_seq, max_seq) == (Some(first), Some(last)));
-        if !is_contiguous {
+        let count_matches = count + lost_count == last - first + 1;
+        let bounds_match = count == 0 || (min_seq == Some(first) && max_seq == Some(last));
+        if !count_matches || !bounds_match {
             let node = node_of(&node, "node")?.short();
             check.add_fault(format!(
                 "of node {node} events {first} to {last} should be there, and {count} are, from \
@@ -125,6 +146,7 @@ async fn check_contiguity(pool: &SqlitePool, check: &mut EventCheck) -> Result<(
             ));
         }
     }
+
     Ok(())
 }
 
@@ -151,6 +173,7 @@ async fn check_facts(pool: &SqlitePool, check: &mut EventCheck) -> Result<(), Ev
          FROM {JOINS} LEFT JOIN kind k ON k.id = e.kind LEFT JOIN node p ON p.id = e.parent_node"
     ));
     let query = sql.build();
+
     let mut rows = query.fetch(pool);
     while let Some(row) = rows.try_next().await? {
         let Ok(event) = event_of(&row) else {
@@ -159,26 +182,36 @@ async fn check_facts(pool: &SqlitePool, check: &mut EventCheck) -> Result<(), Ev
             } else {
                 "no event"
             };
-            check.add_fault(format!("row {} is {description}", row.try_get::<i64, _>("id")?));
+            let id: i64 = row.try_get("id")?;
+            check.add_fault(format!("row {id} is {description}"));
             continue;
         };
-        // Column 5 of `COLUMNS` is the JSON of the event.
-        let json: &str = row.try_get(5)?;
-        let parent = event.report().and_then(|report| report.parent);
-        let columns_match = row.try_get::<Option<&str>, _>("kind")?
-            == Some(kind_of(&event.payload, json))
-            && row.try_get::<Option<&str>, _>("agent")? == agent_of(&event.payload).as_deref()
-            && row.try_get::<Option<&str>, _>("correlation")? == event.correlation().as_deref()
-            && row.try_get::<Option<&[u8]>, _>("parent")?
-                == parent.as_ref().map(|parent| parent.origin.0.as_slice())
-            && row.try_get::<Option<i64>, _>("parent_seq")?
-                == parent.map(|parent| column(parent.seq));
-        if !columns_match {
+
+        if !columns_match(&row, &event)? {
             check.add_fault(format!(
                 "the columns of event {:?} do not match its content",
                 event.id()
             ));
         }
     }
+
     Ok(())
+}
+
+/// Returns `true` if the columns that serve queries agree with the event they were derived from.
+fn columns_match(row: &SqliteRow, event: &EventRecord) -> Result<bool, sql::Error> {
+    let json: &str = row.try_get(position::PAYLOAD)?;
+    let kind = kind_of(&event.payload, json);
+    let agent = agent_of(&event.payload);
+    let correlation = event.correlation();
+
+    let parent = event.report().and_then(|report| report.parent);
+    let parent_node = parent.as_ref().map(|parent| parent.origin.0.as_slice());
+    let parent_seq = parent.map(|parent| column(parent.seq));
+
+    Ok(row.try_get::<Option<&str>, _>("kind")? == Some(kind)
+        && row.try_get::<Option<&str>, _>("agent")? == agent.as_deref()
+        && row.try_get::<Option<&str>, _>("correlation")? == correlation.as_deref()
+        && row.try_get::<Option<&[u8]>, _>("parent")? == parent_node
+        && row.try_get::<Option<i64>, _>("parent_seq")? == parent_seq)
 }

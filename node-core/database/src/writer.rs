@@ -1,4 +1,9 @@
 //! Writing task: commits queued jobs together, and reports once they are on disk.
+//!
+//! `Store` queues the jobs, and the driver (the node's event loop) receives the reports. A *ticket*
+//! identifies an append in its report. If the disk rejects a write, the writer keeps the records in
+//! memory, adds all later records to them, and retries until the disk recovers. A damaged database
+//! is never written again.
 
 use std::{collections::VecDeque, future::pending, io, path::Path, thread, time::Duration};
 
@@ -19,7 +24,7 @@ use super::{
     columns::StoredAddresses,
     error::{BadRow, StoreFault, is_damage},
     events::Ids,
-    load,
+    load::{self, LoadError},
     recovery_file::RecoveryFileWriter,
     retention::{self, ExpiredEvents},
     rows::{self, RecordBatch},
@@ -83,8 +88,10 @@ pub(super) struct DatabaseFile {
 /// Records whose write failed, and that wait for a retry.
 #[derive(Debug)]
 struct UnwrittenRecords {
+    /// Appends to acknowledge once `batch` is on disk.
     tickets: Vec<Ticket>,
     batch: RecordBatch,
+    /// Reason for the latest failure.
     reason: String,
     retry_at: Instant,
 }
@@ -104,8 +111,10 @@ pub(super) struct StoreWriter {
     damage: Option<String>,
     /// Reason for rejected writes, for users.
     fault: watch::Sender<Option<StoreFault>>,
-    /// Size limit of the events in bytes, and their growth since the last removal.
-    growth: (u64, u64),
+    /// Size limit of the events, in bytes.
+    size_limit: u64,
+    /// Bytes of events that were written since the last removal.
+    growth: u64,
     /// Counts the commits with events, for subscribers.
     commits: watch::Sender<u64>,
 }
@@ -127,11 +136,18 @@ impl StoreWriter {
         commits: watch::Sender<u64>,
         fault: watch::Sender<Option<StoreFault>>,
     ) -> Self {
-        let growth = (Retention::default().bytes, 0);
-        let waiting_reports = VecDeque::new();
-        let unwritten = None;
-        let damage = None;
-        Self { file, jobs, events, waiting_reports, unwritten, damage, fault, growth, commits }
+        Self {
+            file,
+            jobs,
+            events,
+            waiting_reports: VecDeque::new(),
+            unwritten: None,
+            damage: None,
+            fault,
+            size_limit: Retention::default().bytes,
+            growth: 0,
+            commits,
+        }
     }
 
     /// Runs the writer on a separate thread until the store is closed or its last handle is
@@ -141,28 +157,16 @@ impl StoreWriter {
     /// delay the tasks of the node.
     pub(super) fn start(self) -> io::Result<()> {
         let runtime = runtime::Builder::new_current_thread().enable_time().build()?;
-        let serve = move || runtime.block_on(self.run());
-        thread::Builder::new().name("store".to_owned()).spawn(serve).map(drop)
+        thread::Builder::new()
+            .name("store".to_owned())
+            .spawn(move || runtime.block_on(self.run()))?;
+        Ok(())
     }
 
     async fn run(mut self) {
         let mut close_reply = None;
         while let Some(job) = self.next_job().await {
-            let mut tickets = Vec::new();
-            let control_job = match self.unwritten.take() {
-                Some(mut unwritten) => {
-                    let control_job = self.collect(job, &mut tickets, &mut unwritten.batch);
-                    self.defer_records(unwritten, tickets);
-                    control_job
-                }
-                None => {
-                    let mut batch = RecordBatch::default();
-                    let control_job = self.collect(job, &mut tickets, &mut batch);
-                    self.commit(tickets, batch).await;
-                    control_job
-                }
-            };
-            match control_job {
+            match self.write_queued(job).await {
                 Some(WriterJob::NextIncarnation(now, reply)) => {
                     let next = self.next_incarnation(now).await;
                     let _caller_gone = reply.send(next);
@@ -179,8 +183,11 @@ impl StoreWriter {
                 Some(WriterJob::Append { .. } | WriterJob::Addresses(_)) | None => {}
             }
         }
+
+        // This is the last chance for records that are still unwritten.
         self.retry().await;
         self.update_recovery_file().await;
+
         // From here on, the queue is closed for all handles.
         drop(self.jobs);
         if let Err(error) = self.file.connection.close().await {
@@ -189,11 +196,30 @@ impl StoreWriter {
         if let Some(reply) = close_reply {
             let _caller_gone = reply.send(());
         }
+
         for event in self.waiting_reports {
             if self.events.send(event).await.is_err() {
                 break;
             }
         }
+    }
+
+    /// Commits `first` and the appends queued behind it, or defers them while the disk rejects
+    /// writes. Returns the first job that cannot be batched, if there is one.
+    async fn write_queued(&mut self, first: WriterJob) -> Option<WriterJob> {
+        let mut tickets = Vec::new();
+
+        // New records must not reach the disk before the records that failed (S2).
+        if let Some(mut unwritten) = self.unwritten.take() {
+            let control_job = self.collect(first, &mut tickets, &mut unwritten.batch);
+            self.defer_records(unwritten, tickets);
+            return control_job;
+        }
+
+        let mut batch = RecordBatch::default();
+        let control_job = self.collect(first, &mut tickets, &mut batch);
+        self.commit(tickets, batch).await;
+        control_job
     }
 
     /// Waits for the next job. Meanwhile retries failed writes, updates the recovery file when due,
@@ -207,9 +233,10 @@ impl StoreWriter {
             if self.file.recovery_file.due().is_some_and(|at| at <= now) {
                 self.update_recovery_file().await;
             }
-            let retry_at = self.unwritten.as_ref().map(|unwritten| unwritten.retry_at);
+
+            let deadline = self.next_deadline();
             let timer = async {
-                match [retry_at, self.file.recovery_file.due()].into_iter().flatten().min() {
+                match deadline {
                     Some(at) => sleep_until(at).await,
                     None => pending().await,
                 }
@@ -229,6 +256,17 @@ impl StoreWriter {
         }
     }
 
+    /// Returns the time of the next retry or update of the recovery file, whichever is earlier.
+    fn next_deadline(&self) -> Option<Instant> {
+        let update_at = self.file.recovery_file.due();
+        let Some(unwritten) = &self.unwritten else { return update_at };
+
+        match update_at {
+            Some(update_at) => Some(update_at.min(unwritten.retry_at)),
+            None => Some(unwritten.retry_at),
+        }
+    }
+
     /// Adds `first` and the appends queued behind it to `batch`. Returns the first job that cannot
     /// be batched, if there is one.
     fn collect(
@@ -244,7 +282,9 @@ impl StoreWriter {
                 WriterJob::Append { ticket, records } => {
                     count += records.len();
                     tickets.push(ticket);
-                    records.into_iter().for_each(|record| batch.add(record));
+                    for record in records {
+                        batch.add(record);
+                    }
                 }
                 WriterJob::Addresses(addresses) => batch.set_addresses(addresses),
                 WriterJob::NextIncarnation(..)
@@ -253,11 +293,14 @@ impl StoreWriter {
                 | WriterJob::Close(_)
                 | WriterJob::Damaged(_) => return Some(job),
             }
+
             next = if count < MAX_BATCH_RECORDS { self.jobs.try_recv().ok() } else { None };
         }
+
         None
     }
 
+    /// Writes `batch` and acknowledges its appends. After a failure, keeps the batch for a retry.
     async fn commit(&mut self, tickets: Vec<Ticket>, batch: RecordBatch) {
         if !batch.is_empty() {
             match self.write(&batch).await {
@@ -272,20 +315,23 @@ impl StoreWriter {
                 }
             }
         }
-        self.waiting_reports
-            .extend(tickets.into_iter().map(|ticket| StoreEvent::Appended { ticket }));
+
+        for ticket in tickets {
+            self.waiting_reports.push_back(StoreEvent::Appended { ticket });
+        }
         self.send_reports();
     }
 
     /// Keeps records that cannot be written, and reports the failure of their appends.
     fn defer_records(&mut self, mut unwritten: UnwrittenRecords, tickets: Vec<Ticket>) {
-        let failures = tickets
-            .iter()
-            .map(|ticket| StoreEvent::Failed { ticket: *ticket, reason: unwritten.reason.clone() });
-        self.waiting_reports.extend(failures);
+        for &ticket in &tickets {
+            let reason = unwritten.reason.clone();
+            self.waiting_reports.push_back(StoreEvent::Failed { ticket, reason });
+        }
         if unwritten.batch.event_count() > Self::MAX_UNWRITTEN_EVENTS {
             self.waiting_reports.push_back(StoreEvent::Overrun);
         }
+
         unwritten.tickets.extend(tickets);
         self.unwritten = Some(unwritten);
         self.send_reports();
@@ -295,12 +341,15 @@ impl StoreWriter {
     /// the old connection is undefined.
     async fn retry(&mut self) {
         let Some(mut unwritten) = self.unwritten.take() else { return };
+
         match self.reopen_and_write(&unwritten.batch).await {
             Ok(size) => {
                 tracing::info!("the store accepts writes again");
                 self.on_written(size, &unwritten.batch);
-                let tickets = unwritten.tickets.into_iter();
-                self.waiting_reports.extend(tickets.map(|ticket| StoreEvent::Appended { ticket }));
+
+                for ticket in unwritten.tickets {
+                    self.waiting_reports.push_back(StoreEvent::Appended { ticket });
+                }
                 self.waiting_reports.push_back(StoreEvent::Recovered);
                 self.fault.send_replace(None);
                 self.send_reports();
@@ -317,7 +366,9 @@ impl StoreWriter {
     async fn reopen_and_write(&mut self, batch: &RecordBatch) -> Result<u64, sql::Error> {
         self.ensure_undamaged()?;
         self.probe().await.map_err(|refusal| sql::Error::Io(io::Error::other(refusal)))?;
+
         let mut connection = self.file.options.connect().await?;
+        // Ids that the failed transaction assigned were rolled back with it.
         self.file.ids = Ids::load(&mut connection).await?;
         self.file.connection = connection;
         self.write(batch).await
@@ -362,16 +413,23 @@ impl StoreWriter {
         if let Some(fault) = &self.damage {
             return format!("the database is damaged: {fault}");
         }
-        let generic_refusal = || VolumeRefusal::Fails { reason: error.to_string() };
-        let refusal = self.probe().await.err().unwrap_or_else(generic_refusal);
+
+        // A probe of the volume may name the cause more precisely than SQLite does.
+        let refusal = match self.probe().await {
+            Err(refusal) => refusal,
+            Ok(()) => VolumeRefusal::Fails { reason: error.to_string() },
+        };
         let reason = refusal.to_string();
+
         let previous_fault = self.fault.send_replace(Some(StoreFault::Refused(refusal)));
         if previous_fault.is_none() {
             tracing::error!(%error, reason, "store rejects writes");
         }
+
         reason
     }
 
+    /// Accounts for a committed batch with `size` bytes of events, and wakes the subscribers.
     fn on_written(&mut self, size: u64, batch: &RecordBatch) {
         self.add_growth(size);
         if batch.has_events() {
@@ -389,13 +447,16 @@ impl StoreWriter {
         }
     }
 
+    /// Writes `batch` in one transaction, and returns the approximate size of its events in bytes.
     async fn write(&mut self, batch: &RecordBatch) -> Result<u64, sql::Error> {
         self.ensure_undamaged()?;
         let DatabaseFile { connection, ids, recovery_file, .. } = &mut self.file;
         recovery_file.prepare(batch).await.map_err(sql::Error::Io)?;
+
         let mut transaction = connection.begin().await?;
         let size = batch.write(ids, &mut transaction).await?;
         transaction.commit().await?;
+
         recovery_file.on_written(batch);
         Ok(size)
     }
@@ -403,42 +464,54 @@ impl StoreWriter {
     /// Adds `size` bytes to the growth, and reports `Grown` when the growth first exceeds its
     /// threshold.
     fn add_growth(&mut self, size: u64) {
-        let (size_limit, previous_growth) = self.growth;
-        let threshold = size_limit / Self::GROWTH_DIVISOR;
-        self.growth.1 = previous_growth.saturating_add(size);
-        if previous_growth <= threshold && self.growth.1 > threshold {
+        let threshold = self.size_limit / Self::GROWTH_DIVISOR;
+        let previous_growth = self.growth;
+        self.growth = previous_growth.saturating_add(size);
+
+        if previous_growth <= threshold && self.growth > threshold {
             self.waiting_reports.push_back(StoreEvent::Grown);
         }
     }
 
     /// Removes old events. A failure is only logged, and does not stop writes.
     async fn drop_events(&mut self, expiry: Expiry) {
-        self.growth = (expiry.bytes, 0);
-        let result = match &self.unwritten {
-            None if self.damage.is_none() => {
-                retention::expire(&mut self.file.connection, expiry).await
+        self.size_limit = expiry.bytes;
+        self.growth = 0;
+
+        let mut expired = ExpiredEvents::default();
+        let accepts_writes = self.unwritten.is_none() && self.damage.is_none();
+        if accepts_writes {
+            match retention::expire(&mut self.file.connection, expiry).await {
+                Ok(removed) => expired = removed,
+                Err(error) => tracing::warn!(%error, "old events cannot be dropped"),
             }
-            Some(_) | None => Ok(ExpiredEvents::default()),
-        };
-        let ExpiredEvents { firsts, more } = result.unwrap_or_else(|error| {
-            tracing::warn!(%error, "old events cannot be dropped");
-            ExpiredEvents::default()
-        });
+        }
+
+        let ExpiredEvents { firsts, more } = expired;
         self.waiting_reports.push_back(StoreEvent::Dropped { firsts, more });
         self.send_reports();
     }
 
+    /// Stores and returns the number of this start: above the last number, and at least `now`.
     async fn next_incarnation(&mut self, now: Wall) -> Result<Incarnation, sql::Error> {
         self.ensure_undamaged()?;
+
         let mut transaction = self.file.connection.begin().await?;
-        let last = load::incarnation(&mut transaction).await?;
-        let last =
-            last.map_err(|BadRow(table)| sql::Error::Protocol(format!("a bad row of {table}")))?;
-        let last = last.unwrap_or_default();
+        let last = match load::incarnation(&mut transaction).await {
+            Ok(last) => last.unwrap_or_default(),
+            Err(LoadError::Sql(error)) => return Err(error),
+            Err(LoadError::Row(BadRow(table))) => {
+                return Err(sql::Error::Protocol(format!("a bad row of {table}")));
+            }
+        };
+
         let next = Incarnation(last.0.saturating_add(1).max(now.0));
         let value = next.0.to_be_bytes().to_vec();
         rows::write_single(rows::INCARNATION, value, &mut transaction).await?;
         transaction.commit().await?;
+
+        // The recovery file is written second, because a database that is older than this file
+        // counts as damaged.
         self.file.recovery_file.record_incarnation(next).await.map_err(sql::Error::Io)?;
         Ok(next)
     }
