@@ -1,4 +1,8 @@
 //! Raft clock, as advanced by the leader, and the time between two entries.
+//!
+//! All members must agree on when a deadline in the cluster state has passed, so they cannot use
+//! their own clocks. Instead, the leader writes the *Raft clock*, a monotonic time in nanoseconds,
+//! into every entry. This clock stands still while the group has no leader.
 
 use std::time::Duration;
 
@@ -23,23 +27,26 @@ struct LeaderTerm {
 }
 
 impl LeaderClock {
-    /// Returns the Raft clock while this node leads in `term`; `lower_bound` is a lower bound from the
-    /// applied entries.
+    /// Returns the Raft clock while this node leads in `term`. `lower_bound` is the time according
+    /// to the applied entries.
     ///
-    /// A restarted node may lead before it has applied its log: the first bound can be days behind
-    /// the last entry, and all deadlines would wait until the clock has caught up.
+    /// The bound is checked at every call, because a restarted node may lead before it has applied
+    /// its log. The first bound can then be days behind the last entry, and all deadlines would
+    /// wait until the clock has caught up.
     pub(super) fn now(&self, term: u64, lower_bound: u64) -> u64 {
         let now = Instant::now();
         let mut leader_term = self.0.lock();
-        let clock = match *leader_term {
-            Some(LeaderTerm { term: stored_term, start, start_nanos }) if stored_term == term => {
-                start_nanos.saturating_add(nanos(now.duration_since(start)))
+
+        if let Some(current) = *leader_term
+            && current.term == term
+        {
+            let elapsed = now.duration_since(current.start).saturating_nanos();
+            let clock = current.start_nanos.saturating_add(elapsed);
+            if clock > lower_bound {
+                return clock;
             }
-            Some(_) | None => 0,
-        };
-        if clock > lower_bound {
-            return clock;
         }
+
         *leader_term = Some(LeaderTerm { term, start: now, start_nanos: lower_bound });
         lower_bound
     }
@@ -70,12 +77,13 @@ impl IdleTime {
 
     /// Records whether the group has a leader. If it has, the time until the next call counts.
     pub(super) fn record_leader(&mut self, has_leader: bool) {
-        *self = Self { accumulated: self.elapsed(), since: has_leader.then(Instant::now) };
+        self.accumulated = self.elapsed();
+        self.since = if has_leader { Some(Instant::now()) } else { None };
     }
 
     /// Returns the time in nanoseconds.
     pub(super) fn nanos(self) -> u64 {
-        nanos(self.elapsed())
+        self.elapsed().saturating_nanos()
     }
 
     /// Returns `true` if this node has missed a noticeable part of the time by which an entry
@@ -88,12 +96,11 @@ impl IdleTime {
     }
 
     fn elapsed(self) -> Duration {
-        self.accumulated.saturating_add(self.since.map_or(Duration::ZERO, |since| since.elapsed()))
+        match self.since {
+            Some(since) => self.accumulated.saturating_add(since.elapsed()),
+            None => self.accumulated,
+        }
     }
-}
-
-fn nanos(time: Duration) -> u64 {
-    time.saturating_nanos()
 }
 
 #[cfg(test)]

@@ -1,5 +1,9 @@
 //! Client of the Raft group: locks, elections, semaphores, barriers, counters, variables and
 //! decisions.
+//!
+//! `Primitives` serves both the node's user and its agents. It turns changes into proposals, and
+//! answers reads from the cluster state; the rules of each primitive are in `covey-cluster-logic`.
+//! A *holder* is the agent or the user's session to which a lease is granted.
 
 use std::{sync::Arc, time::Duration};
 
@@ -116,15 +120,16 @@ impl Primitives {
         limit: Duration,
     ) -> Result<CoordinationResponse, ProposeError> {
         command.check_for_user()?;
+
         let group = self.wait_for_group().await?;
         let limit = limit.max(PROPOSE_TIMEOUT);
         let response = group
             .propose_as(&group.number(), self.agent.as_ref(), command.into(), key, limit)
             .await?;
-        if let ApplyResponse::Coordination(coordination_response) = response {
-            Ok(coordination_response)
-        } else {
-            Err(ProposeError::Unknown)
+
+        match response {
+            ApplyResponse::Coordination(response) => Ok(response),
+            _ => Err(ProposeError::Unknown),
         }
     }
 
@@ -185,11 +190,11 @@ impl Primitives {
     #[must_use]
     pub fn view(&self) -> CoordinationView {
         let Ok(group) = self.group() else { return CoordinationView::default() };
-        let reader = |state: &ClusterState| CoordinationView {
+
+        let (view, index) = group.read_local(|state| CoordinationView {
             names: list_name_leases(state),
             ..list_primitives(state.coordination())
-        };
-        let (view, index) = group.read_local(reader);
+        });
         CoordinationView { group: Some(group.view()), index, ..view }
     }
 
@@ -247,28 +252,44 @@ impl Primitives {
 /// Lists the primitives of each kind, up to the limit; the caller fills in the other fields.
 fn list_primitives(state: &Coordination) -> CoordinationView {
     const LIMIT: usize = Primitives::MAX_LISTED;
-    let locks = state.locks().take(LIMIT).map(|(lock, lock_state)| LockView::new(lock, lock_state));
-    let barriers =
-        state.barriers().take(LIMIT).map(|(name, barrier)| BarrierView::new(name, barrier));
-    let counters =
-        state.counters().take(LIMIT).map(|(name, counter)| CounterView::new(name, *counter));
-    let variables =
-        state.variables().take(LIMIT).map(|(name, variable)| VariableRow::new(name, variable));
-    let decisions =
-        state.decisions().take(LIMIT).map(|(name, decision)| DecisionView::new(name, decision));
+
     CoordinationView {
         group: None,
         index: 0,
-        locks: locks.collect(),
-        barriers: barriers.collect(),
-        counters: counters.collect(),
-        variables: variables.collect(),
-        decisions: decisions.collect(),
+        locks: state
+            .locks()
+            .take(LIMIT)
+            .map(|(lock, lock_state)| LockView::new(lock, lock_state))
+            .collect(),
+        barriers: state
+            .barriers()
+            .take(LIMIT)
+            .map(|(name, barrier)| BarrierView::new(name, barrier))
+            .collect(),
+        counters: state
+            .counters()
+            .take(LIMIT)
+            .map(|(name, counter)| CounterView::new(name, *counter))
+            .collect(),
+        variables: state
+            .variables()
+            .take(LIMIT)
+            .map(|(name, variable)| VariableRow::new(name, variable))
+            .collect(),
+        decisions: state
+            .decisions()
+            .take(LIMIT)
+            .map(|(name, decision)| DecisionView::new(name, decision))
+            .collect(),
         names: Vec::new(),
     }
 }
 
 fn list_name_leases(state: &ClusterState) -> Vec<NameLeaseView> {
-    let leases = state.name_leases().iter().take(Primitives::MAX_LISTED);
-    leases.map(|(name, lease)| NameLeaseView::new(name, lease)).collect()
+    state
+        .name_leases()
+        .iter()
+        .take(Primitives::MAX_LISTED)
+        .map(|(name, lease)| NameLeaseView::new(name, lease))
+        .collect()
 }

@@ -1,4 +1,9 @@
 //! Store of a Raft group: a single task writes, and commits waiting jobs together.
+//!
+//! The log and the state machine keep their data in memory, so the store is read only when it
+//! opens. Both send their changes through a `LogDisk` handle. An append returns as soon as it is
+//! queued, and the caller waits for the disk separately; every other write returns once it is
+//! durable.
 
 mod checksum;
 mod durable;
@@ -85,6 +90,14 @@ enum DiskRequest {
     Close(oneshot::Sender<()>),
 }
 
+/// Requests that the writing task handles in one round.
+#[derive(Default)]
+struct RequestBatch {
+    jobs: Vec<LogJob>,
+    /// Set if the store is to be closed after these jobs.
+    close_reply: Option<oneshot::Sender<()>>,
+}
+
 /// Handle to the writing task; cheap to clone.
 #[derive(Clone, Debug)]
 pub(super) struct LogDisk {
@@ -102,16 +115,20 @@ pub(super) struct LogDisk {
 pub(super) struct LoadedLog {
     pub(super) id: RaftId,
     pub(super) vote: Option<Vote>,
+    /// Last entry that was removed from the start of the log.
     pub(super) purged: Option<LogId>,
     pub(super) entries: BTreeMap<u64, LogEntry>,
+    /// Latest snapshot, with the encoded cluster state.
     pub(super) snapshot: Option<(SnapshotMeta, Vec<u8>)>,
 }
 
 impl LoadedLog {
     /// Index of the last entry, or of the last purged one.
     pub(super) fn last_index(&self) -> u64 {
-        let last = self.entries.last_key_value().map(|(index, _)| *index);
-        last.or_else(|| self.purged.map(|id| id.index)).unwrap_or(0)
+        match self.entries.last_key_value() {
+            Some((index, _)) => *index,
+            None => self.purged.map_or(0, |id| id.index),
+        }
     }
 }
 
@@ -146,6 +163,7 @@ impl LogDisk {
         let durable = Arc::new(DurableLog::new(loaded.last_index()));
         let snapshot = loaded.snapshot.as_ref().and_then(|(meta, _)| meta.last_log_id);
         let purge = Arc::new(LogPurge::new(snapshot));
+
         let disk = Self {
             jobs: requests,
             tasks: TaskSet::default(),
@@ -164,6 +182,7 @@ impl LogDisk {
         is_from_leader: bool,
     ) -> io::Result<()> {
         self.durable.check()?;
+
         self.append_count.fetch_add(1, Ordering::Relaxed);
         let job = LogJob { writes: entries, is_from_leader, reply: None };
         self.jobs.send(DiskRequest::Write(job)).await.map_err(|_unsent| closed_error())
@@ -174,6 +193,7 @@ impl LogDisk {
         let (sender, result) = oneshot::channel();
         let job = LogJob { writes, is_from_leader: false, reply: Some(sender) };
         self.jobs.send(DiskRequest::Write(job)).await.map_err(|_unsent| closed_error())?;
+
         result.await.unwrap_or_else(|_| Err(closed_error()))
     }
 
@@ -193,7 +213,7 @@ impl LogDisk {
         let (sender, closed) = oneshot::channel();
         if self.jobs.send(DiskRequest::Close(sender)).await.is_ok() {
             // The task drops the channel at the latest when it ends.
-            drop(closed.await);
+            let _ = closed.await;
         }
     }
 }
@@ -219,41 +239,58 @@ async fn run_writer(
             }
         };
         let Some(first) = first else { return };
-        let mut batch = Vec::<LogJob>::new();
-        let mut write_count = 0;
-        let mut close_reply = None;
-        let mut next = Some(first);
-        while let Some(request) = next {
-            match request {
-                DiskRequest::Write(job) => {
-                    write_count += job.writes.len();
-                    batch.push(job);
-                }
-                DiskRequest::Close(reply) => close_reply = Some(reply),
-            }
-            let has_room = write_count < MAX_BATCH_WRITES && close_reply.is_none();
-            next = if has_room { requests.try_recv().ok() } else { None };
-        }
+        let RequestBatch { jobs, close_reply } = collect_batch(first, &mut requests);
+
         if durable.check().is_ok() {
-            match target.commit(&batch).await {
-                Ok(()) => durable.record_batch(&batch),
+            match target.commit(&jobs).await {
+                Ok(()) => durable.record_batch(&jobs),
                 Err(error) => {
                     tracing::warn!(%error, "the Raft store rejects writes");
                     durable.fail(error.to_string());
                 }
             }
         }
-        for reply in batch.into_iter().filter_map(|job| job.reply) {
+
+        for reply in jobs.into_iter().filter_map(|job| job.reply) {
             // The caller may be gone.
-            drop(reply.send(durable.check()));
+            let _ = reply.send(durable.check());
         }
+
         if let Some(reply) = close_reply {
             target.write_header().await;
+            // The store is released before the reply, so that the caller can open it again.
             drop(target);
             durable.fail(closed_error().to_string());
             // The caller may be gone.
-            let _gone = reply.send(());
+            let _ = reply.send(());
             return;
         }
     }
+}
+
+/// Takes `first` and the requests queued behind it, up to `MAX_BATCH_WRITES` or a request to close.
+fn collect_batch(first: DiskRequest, requests: &mut mpsc::Receiver<DiskRequest>) -> RequestBatch {
+    let mut batch = RequestBatch::default();
+    let mut write_count = 0;
+
+    let mut next = Some(first);
+    while let Some(request) = next {
+        match request {
+            DiskRequest::Write(job) => {
+                write_count += job.writes.len();
+                batch.jobs.push(job);
+            }
+            DiskRequest::Close(reply) => {
+                batch.close_reply = Some(reply);
+                break;
+            }
+        }
+
+        if write_count >= MAX_BATCH_WRITES {
+            break;
+        }
+        next = requests.try_recv().ok();
+    }
+
+    batch
 }

@@ -1,4 +1,8 @@
 //! Errors of proposals, and of opening a Raft group.
+//!
+//! Each `ProposeError` states whether the proposal may still take effect. A `ConsensusError` is
+//! either damage, which calls for a *quarantine* (the store is renamed, and the other members
+//! refill an empty one), or a fault that may pass.
 
 use std::{
     io::{self, ErrorKind},
@@ -21,6 +25,7 @@ pub enum ProposeError {
     NoQuorum {
         /// Reachable voters, including this node.
         have: u32,
+        /// Voters that a majority requires.
         need: u32,
     },
     /// The Raft group accepts no proposals yet: there is no leader, or this node was not admitted.
@@ -79,23 +84,23 @@ pub enum ConsensusError {
         what: &'static str,
         source: wire::FormatError,
     },
-    /// Entries are missing in the middle of the log. The remedy is that of `Damaged`.
+    /// Entries are missing in the middle of the log. See `Damaged` for the remedy.
     #[error("the log in the Raft store {} has a gap", path.display())]
     Gap { path: PathBuf },
-    /// Acknowledged commits lie behind an unreadable part of the journal. The remedy is that of
-    /// `Damaged`.
+    /// Acknowledged commits lie behind an unreadable part of the journal. See `Damaged` for the
+    /// remedy.
     #[error("commits in the Raft store {} cannot be read", path.display())]
     Torn { path: PathBuf },
-    /// The store is empty, although its header file exists. The remedy is that of `Damaged`.
+    /// The store is empty, although its header file exists. See `Damaged` for the remedy.
     #[error("the Raft store {} lost its data", path.display())]
     Emptied { path: PathBuf },
-    /// The store has fewer commits than its header file states. The remedy is that of `Damaged`.
+    /// The store has fewer commits than its header file states. See `Damaged` for the remedy.
     #[error("the Raft store {} lost the end of the committed log", path.display())]
     CutOff { path: PathBuf },
-    /// The content does not match the stored checksum. The remedy is that of `Damaged`.
+    /// The content does not match the stored checksum. See `Damaged` for the remedy.
     #[error("the Raft store {} is inconsistent", path.display())]
     ChecksumMismatch { path: PathBuf },
-    /// Reading the store caused a panic. The remedy is that of `Damaged`.
+    /// Reading the store caused a panic. See `Damaged` for the remedy.
     #[error("the Raft store {} is corrupt", path.display())]
     ReadPanicked { path: PathBuf },
     /// The operating system provides no thread.
@@ -130,12 +135,13 @@ impl ConsensusError {
 /// Classifies an error of fjall. A missing or truncated file is damage as well; any other failure
 /// of the operating system is not.
 fn is_damage(error: &fjall::Error) -> bool {
-    let is_io_damage = |error: &io::Error| {
-        use ErrorKind::{InvalidData, InvalidInput, NotFound, UnexpectedEof};
-        [NotFound, UnexpectedEof, InvalidData, InvalidInput].contains(&error.kind())
-    };
-    if let fjall::Error::Io(error) | fjall::Error::Storage(LsmError::Io(error)) = error {
-        return is_io_damage(error);
+    use ErrorKind::{InvalidData, InvalidInput, NotFound, UnexpectedEof};
+
+    match error {
+        fjall::Error::Io(error) | fjall::Error::Storage(LsmError::Io(error)) => {
+            matches!(error.kind(), NotFound | UnexpectedEof | InvalidData | InvalidInput)
+        }
+        fjall::Error::Locked | fjall::Error::Poisoned => false,
+        _ => true,
     }
-    !matches!(error, fjall::Error::Locked | fjall::Error::Poisoned)
 }

@@ -1,4 +1,4 @@
-//! Packets, stored entries and journals of the Raft group under fuzzing.
+//! Fuzz targets for the packets, stored entries and journals of the Raft group.
 
 use std::fs;
 

@@ -1,7 +1,13 @@
 //! Member of the Raft group on this node.
+//!
+//! `RaftGroup` wraps openraft, and lets any member propose changes and read the cluster state: it
+//! finds the leader, forwards the request, and retries until the deadline. Only some members are
+//! *voters*; the others are *learners*, which receive the log but do not count for a majority.
+//! Background tasks choose the voters (`voters`), start elections (`election`), and keep jobs
+//! running on the survivor of two nodes (`overlay`).
 
 mod batch;
-mod copies;
+pub(crate) mod copies;
 mod election;
 pub(crate) mod overlay;
 mod senders;
@@ -69,6 +75,7 @@ pub(super) struct LoadedStore {
 /// Member of the Raft group on this node, until closed.
 pub struct RaftGroup {
     pub(super) me: NodeId,
+    /// Raft id of this member. Unlike the node id, it changes when the store is lost (G5).
     pub(super) id: RaftId,
     pub(super) raft: Raft,
     pub(super) disk: LogDisk,
@@ -97,8 +104,16 @@ pub struct RaftGroup {
     leavers: Mutex<BTreeSet<RaftId>>,
 }
 
-/// For each lease, the time at which this node observed its last renewal, and its duration.
-pub(super) type LeaseTimes = BTreeMap<ActiveLease, (Instant, Duration)>;
+/// Times of the running leases, by the clock of this node.
+pub(super) type LeaseTimes = BTreeMap<ActiveLease, LeaseTime>;
+
+/// Period for which a lease is valid without another renewal.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct LeaseTime {
+    /// Time at which this node observed the last renewal.
+    renewed_at: Instant,
+    duration: Duration,
+}
 
 /// Reachable voters, and voters required for a majority.
 #[derive(Clone, Copy, Debug)]
@@ -159,6 +174,7 @@ impl RaftGroup {
         })?;
         let log = RaftLog::new(disk, &mut loaded);
         let overlay = OverlayStore::open(path, group_id.cluster, me).await?;
+
         let store = LoadedStore { id, log, state, overlay };
         let group =
             Self::start(store, group_id, me, transport, membership, thresholds, Self::config())
@@ -180,13 +196,15 @@ impl RaftGroup {
         let LoadedStore { id, log, state, overlay } = store;
         let calls = Arc::new(RaftCalls::new(transport, group_id)?);
         let links = RaftLinks { calls: Arc::clone(&calls), disk: log.disk().clone() };
-        let raft = Raft::new(id, Arc::new(config), links, log.clone(), state.clone()).await;
-        let raft = raft.map_err(|error| ConsensusError::Raft(error.to_string()))?;
+
+        let raft = Raft::new(id, Arc::new(config), links, log.clone(), state.clone())
+            .await
+            .map_err(|error| ConsensusError::Raft(error.to_string()))?;
         // Elections stay disabled until the reconciler finds a majority reachable.
         raft.runtime_config().elect(false);
+
         let numbers = Arc::new(ProposalNumbers::new()?);
         let leader = follow_leader(&calls.tasks, raft.server_metrics());
-        let is_transferring = AtomicBool::new(false);
         let writes = ProposalBatcher::new(raft.clone(), membership.clone(), &calls);
         let reads = ReadIndexBatcher::new(raft.clone(), &calls);
         let group = Arc::new(Self {
@@ -203,7 +221,7 @@ impl RaftGroup {
             state,
             overlay: Arc::new(overlay),
             numbers,
-            is_transferring,
+            is_transferring: AtomicBool::new(false),
             eligibility: Eligibility::default(),
             leader,
             clock: LeaderClock::default(),
@@ -211,6 +229,7 @@ impl RaftGroup {
             stewards: StewardHistory::default(),
             leavers: Mutex::default(),
         });
+
         let reconciler = VoterReconciler::new(&group, thresholds).run();
         group.calls.tasks.spawn_critical("Raft voters", reconciler);
         group.calls.tasks.spawn_critical("Raft elections", election::run(Arc::downgrade(&group)));
@@ -227,7 +246,8 @@ impl RaftGroup {
         membership: watch::Receiver<MembershipSnapshot>,
         thresholds: VoterThresholds,
     ) -> Result<Arc<Self>, ConsensusError> {
-        Self::open(path, group_id, me, transport, membership, watch::channel(thresholds).1).await
+        let (_, thresholds) = watch::channel(thresholds);
+        Self::open(path, group_id, me, transport, membership, thresholds).await
     }
 
     pub(super) fn config() -> Config {
@@ -320,18 +340,19 @@ impl RaftGroup {
         timeout: Duration,
     ) -> Result<ApplyResponse, ProposeError> {
         let key = key.map(|key| RequestKey::new(key, self.me, agent, &proposal));
-        let agent = agent.cloned();
-        let id = Some(number.id);
         let mut entry = ProposalEntry {
-            agent,
-            id,
+            agent: agent.cloned(),
+            id: Some(number.id),
             key,
             ..ProposalEntry::new(self.me, clock::wall(), proposal)
         };
         self.authorise(self.me, &entry)?;
-        // The idempotency key is bound before this, since a repeated request gets new signatures.
+
+        // Jobs are signed only after the idempotency key was bound to the proposal, because a
+        // repeated request gets new signatures.
         let context = SigningContext { cluster: self.cluster(), at: entry.at, id: number.id };
         self.calls.sign_jobs(&mut entry.proposal, context);
+
         if let Some(outcome) = self.apply_to_overlay(&entry, timeout).await {
             return outcome;
         }
@@ -346,21 +367,21 @@ impl RaftGroup {
     ) -> Result<ApplyResponse, ProposeError> {
         // Rejects an entry that is too large before it is forwarded.
         checked_size(&entry)?;
+
         let deadline = Instant::now() + self.scale_timeout(timeout);
         // Once a leader may have received the entry, a failure leaves the outcome unknown.
         let mut was_forwarded = false;
         loop {
             let remaining = deadline.saturating_duration_since(Instant::now());
             let metrics = self.raft.metrics().borrow().clone();
-            self.check_quorum(&metrics)
-                .map_err(|error| if was_forwarded { ProposeError::Unknown } else { error })?;
-            if remaining.is_zero() {
-                return Err(if was_forwarded {
-                    ProposeError::Unknown
-                } else {
-                    ProposeError::NoLeader
-                });
+            let mut readiness = self.check_quorum(&metrics);
+            if readiness.is_ok() && remaining.is_zero() {
+                readiness = Err(ProposeError::NoLeader);
             }
+            if let Err(error) = readiness {
+                return Err(if was_forwarded { ProposeError::Unknown } else { error });
+            }
+
             match leader_of(&metrics) {
                 Some((id, _)) if id == self.id => {
                     self.authorise(self.me, &entry)?;
@@ -370,20 +391,8 @@ impl RaftGroup {
                     }
                 }
                 Some((id, node)) => {
-                    let request = RaftRequest::Propose(entry.clone());
-                    let call_timeout = remaining.min(self.scale_timeout(Self::FORWARD_TIMEOUT));
-                    let call = self.calls.request(node, Some(id), request, call_timeout);
-                    let mut leader = self.leader.clone();
-                    let response = tokio::select! {
-                        biased;
-                        response = call => response,
-                        // A former leader may never respond. The proposal number keeps its
-                        // successor from applying the proposal twice.
-                        _ = leader.wait_for(|leader| *leader != Some(id)) => {
-                            Err(RaftCallError::TimedOut)
-                        }
-                    };
-                    match response {
+                    match self.forward_proposal(id, node, &entry, remaining).await {
+                        // The leader has not appended the entry, so it is tried again.
                         Ok(RaftResponse::Proposed(Err(
                             ProposeError::NoLeader | ProposeError::NoQuorum { .. },
                         ))) => {}
@@ -397,7 +406,32 @@ impl RaftGroup {
                 }
                 None => {}
             }
+
             tokio::time::sleep(Self::RETRY_PAUSE.min(remaining)).await;
+        }
+    }
+
+    /// Sends an entry to the leader, and waits for the response or for a change of the leader.
+    async fn forward_proposal(
+        &self,
+        leader_id: RaftId,
+        leader_node: NodeId,
+        entry: &ProposalEntry,
+        remaining: Duration,
+    ) -> Result<RaftResponse, RaftCallError> {
+        let request = RaftRequest::Propose(entry.clone());
+        let call_timeout = remaining.min(self.scale_timeout(Self::FORWARD_TIMEOUT));
+        let call = self.calls.request(leader_node, Some(leader_id), request, call_timeout);
+
+        let mut leader = self.leader.clone();
+        tokio::select! {
+            biased;
+            response = call => response,
+            // A former leader may never respond. The proposal number keeps its successor from
+            // applying the proposal twice.
+            _ = leader.wait_for(|leader| *leader != Some(leader_id)) => {
+                Err(RaftCallError::TimedOut)
+            }
         }
     }
 
@@ -408,10 +442,14 @@ impl RaftGroup {
     ///
     /// See [`RaftGroup::read_linearizable`].
     pub async fn follow_tasks(&self, ids: &[u64]) -> Result<(), ProposeError> {
-        let knows_all = |state: &ClusterState| ids.iter().all(|id| state.tasks().was_accepted(*id));
-        if !self.read_tasks(knows_all) && !self.has_overlay() {
-            self.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await?;
+        let knows_all =
+            self.read_tasks(|state| ids.iter().all(|id| state.tasks().was_accepted(*id)));
+        if knows_all || self.has_overlay() {
+            return Ok(());
         }
+
+        // The read serves only to make this node catch up with the leader.
+        self.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await?;
         Ok(())
     }
 
@@ -434,32 +472,30 @@ impl RaftGroup {
             if remaining.is_zero() {
                 return Err(ProposeError::NoLeader);
             }
-            let index = match leader_of(&metrics) {
-                Some((id, _)) if id == self.id => self.read_index(remaining).await.ok(),
-                Some((id, node)) => {
-                    match self
-                        .calls
-                        .request(node, Some(id), RaftRequest::ReadIndex, remaining)
-                        .await
-                    {
-                        Ok(RaftResponse::ReadIndex(index)) => index.ok(),
-                        Ok(_) | Err(_) => None,
-                    }
+
+            if let Some(index) = self.fetch_read_index(&metrics, remaining).await {
+                let mut applied = self.state.applied();
+                let catch_up = applied.wait_for(|applied_index| *applied_index >= index);
+                if tokio::time::timeout_at(deadline, catch_up).await.is_ok() {
+                    return Ok(self.read_local(reader));
                 }
-                None => None,
-            };
-            let mut applied = self.state.applied();
-            if let Some(index) = index
-                && tokio::time::timeout_at(
-                    deadline,
-                    applied.wait_for(|applied_index| *applied_index >= index),
-                )
-                .await
-                .is_ok()
-            {
-                return Ok(self.read_local(reader));
             }
+
             tokio::time::sleep(Self::RETRY_PAUSE.min(remaining)).await;
+        }
+    }
+
+    /// Asks the leader, which may be this node, for the index that a linearizable read must wait
+    /// for; `None` if no leader confirms an index in time.
+    async fn fetch_read_index(&self, metrics: &Metrics, timeout: Duration) -> Option<u64> {
+        let (id, node) = leader_of(metrics)?;
+        if id == self.id {
+            return self.read_index(timeout).await.ok();
+        }
+
+        match self.calls.request(node, Some(id), RaftRequest::ReadIndex, timeout).await {
+            Ok(RaftResponse::ReadIndex(index)) => index.ok(),
+            _ => None,
         }
     }
 
@@ -502,8 +538,8 @@ impl RaftGroup {
     /// result is never too short.
     #[must_use]
     pub fn remaining_lease(&self, lease: &ActiveLease) -> Option<Duration> {
-        let (since, duration) = *self.leases().get(lease)?;
-        Some(duration.saturating_sub(since.elapsed()))
+        let LeaseTime { renewed_at, duration } = *self.leases().get(lease)?;
+        Some(duration.saturating_sub(renewed_at.elapsed()))
     }
 
     /// Lower bound of the Raft clock in nanoseconds: its value in the last applied entry, plus the
@@ -562,44 +598,25 @@ impl RaftGroup {
         let metrics = self.raft.metrics().borrow().clone();
         let quorum = self.quorum(&metrics);
         let members = metrics.membership_config.membership();
-        // During a membership change, both the old and the new voter set must agree. Only a member
-        // of both sets is therefore shown as a voter.
-        let is_voter = |id: &RaftId| members.get_joint_config().iter().all(|set| set.contains(id));
-        let voters: BTreeSet<RaftId> = members.voter_ids().filter(is_voter).collect();
-        let leader = leader_of(&metrics);
-        let role = |id: RaftId| {
-            if leader.is_some_and(|(leader, _)| leader == id) {
-                RaftRole::Leader
-            } else if voters.contains(&id) {
-                RaftRole::Voter
-            } else {
-                RaftRole::Learner
-            }
-        };
-        let last_index = metrics.last_log_index.unwrap_or(0);
-        let lag = |id: RaftId| {
-            let matched =
-                (*metrics.replication.as_ref()?.get(&id)?).map_or(0, |log_id| log_id.index);
-            Some(last_index.saturating_sub(matched))
-        };
+
         let mut member_views: Vec<RaftMemberView> = members
             .nodes()
             .map(|(id, peer)| RaftMemberView {
                 node: peer.node(),
-                role: role(*id),
+                role: role_of(&metrics, *id),
                 reachable: self.is_reachable(*id, peer.node()),
-                lag: lag(*id),
+                lag: lag_of(&metrics, *id),
             })
             .collect();
         member_views.sort_by_key(|member| member.node);
-        let is_admitted = members.get_node(&self.id).is_some();
+
         GroupView {
             cluster: self.cluster(),
-            role: if is_admitted { role(self.id) } else { RaftRole::Outside },
-            leader: leader.map(|(_, node)| node),
+            role: role_of(&metrics, self.id),
+            leader: leader_of(&metrics).map(|(_, node)| node),
             term: metrics.current_term,
             applied: metrics.last_applied.map_or(0, |id| id.index),
-            last: last_index,
+            last: metrics.last_log_index.unwrap_or(0),
             voters_reachable: quorum.have,
             voters_needed: quorum.need,
             members: member_views,
@@ -616,16 +633,22 @@ impl RaftGroup {
         if self.is_transferring.load(Ordering::Relaxed) {
             return Err(ProposeError::NoLeader);
         }
+
         let term = self.raft.metrics().borrow().current_term;
         entry.set_clock(self.clock.now(term, self.state.clock()));
-        let result = tokio::time::timeout(timeout, self.writes.write(entry)).await;
-        result.unwrap_or(Err(ProposeError::Unknown))
+
+        // After a timeout, the entry may still be committed.
+        tokio::time::timeout(timeout, self.writes.write(entry))
+            .await
+            .unwrap_or(Err(ProposeError::Unknown))
     }
 
     /// As the leader, returns the index that a linearizable read must wait for.
     pub(super) async fn read_index(&self, timeout: Duration) -> Result<u64, ProposeError> {
-        let index = tokio::time::timeout(timeout, self.reads.index()).await;
-        index.ok().flatten().ok_or(ProposeError::NoLeader)
+        match tokio::time::timeout(timeout, self.reads.index()).await {
+            Ok(Some(index)) => Ok(index),
+            _ => Err(ProposeError::NoLeader),
+        }
     }
 
     /// Fails unless a majority of the voters is reachable, and acknowledges this node if it leads.
@@ -634,39 +657,68 @@ impl RaftGroup {
         if let Err(fatal) = &metrics.running_state {
             return Err(ProposeError::Stopped { reason: fatal.to_string() });
         }
-        let quorum = self.quorum(metrics);
-        let lacks_acks = metrics.state == ServerState::Leader
-            && quorum.need > 1
-            && metrics.millis_since_quorum_ack.is_some_and(|ms| {
-                u128::from(ms) > (self.ack_timeout().saturating_sub(RECENT_ACK_WINDOW)).as_millis()
-            });
-        if quorum.is_reached() && !lacks_acks {
-            return Ok(());
+
+        let QuorumView { mut have, need } = self.quorum(metrics);
+        if metrics.state == ServerState::Leader && need > 1 && self.lacks_acks(metrics) {
+            // However many voters seem to be up, fewer than a majority respond.
+            have = have.min(need - 1);
         }
-        let have = if lacks_acks { quorum.have.min(quorum.need - 1) } else { quorum.have };
-        Err(ProposeError::NoQuorum { have, need: quorum.need })
+
+        if have < need {
+            return Err(ProposeError::NoQuorum { have, need });
+        }
+        Ok(())
+    }
+
+    /// Returns `true` if no majority has acknowledged this leader for too long.
+    fn lacks_acks(&self, metrics: &Metrics) -> bool {
+        let Some(silence_ms) = metrics.millis_since_quorum_ack else { return false };
+
+        let limit = self.ack_timeout().saturating_sub(RECENT_ACK_WINDOW);
+        u128::from(silence_ms) > limit.as_millis()
     }
 
     /// Returns `true` if the node of a member is up, and has not reported a new Raft id.
     pub(super) fn is_reachable(&self, id: RaftId, node: NodeId) -> bool {
-        id == self.id
-            || self.membership.borrow().alive.contains(&node) && !self.calls.is_replaced(id)
+        if id == self.id {
+            return true;
+        }
+
+        self.membership.borrow().alive.contains(&node) && !self.calls.is_replaced(id)
+    }
+
+    /// Returns the members among `ids` that are reachable.
+    pub(super) fn reachable_members(
+        &self,
+        metrics: &Metrics,
+        ids: &BTreeSet<RaftId>,
+    ) -> impl Iterator<Item = RaftId> {
+        let members = metrics.membership_config.membership();
+        ids.iter().copied().filter(move |id| {
+            members.get_node(id).is_some_and(|peer| self.is_reachable(*id, peer.node()))
+        })
     }
 
     /// Counts the reachable voters. During a membership change, counts the set that is furthest
     /// from its quorum.
     pub(super) fn quorum(&self, metrics: &Metrics) -> QuorumView {
-        let members = metrics.membership_config.membership();
-        let is_reachable = |id: &RaftId| {
-            members.get_node(id).is_some_and(|peer| self.is_reachable(*id, peer.node()))
-        };
-        let count = |number: usize| u32::try_from(number).unwrap_or(u32::MAX);
-        let sets = members.get_joint_config().iter().map(|voters| QuorumView {
-            have: count(voters.iter().filter(|id| is_reachable(id)).count()),
-            need: if voters.is_empty() { 0 } else { count(voters.len() / 2 + 1) },
-        });
-        let shortfall = |quorum: &QuorumView| quorum.need.saturating_sub(quorum.have);
-        sets.max_by_key(shortfall).unwrap_or(QuorumView { have: 0, need: 0 })
+        let voter_sets = metrics.membership_config.membership().get_joint_config();
+        voter_sets
+            .iter()
+            .map(|voters| self.quorum_of(metrics, voters))
+            .max_by_key(|quorum| quorum.need.saturating_sub(quorum.have))
+            .unwrap_or(QuorumView { have: 0, need: 0 })
+    }
+
+    /// Counts the reachable voters of one set.
+    fn quorum_of(&self, metrics: &Metrics, voters: &BTreeSet<RaftId>) -> QuorumView {
+        let reachable = self.reachable_members(metrics, voters).count();
+        let majority = if voters.is_empty() { 0 } else { voters.len() / 2 + 1 };
+
+        QuorumView {
+            have: u32::try_from(reachable).unwrap_or(u32::MAX),
+            need: u32::try_from(majority).unwrap_or(u32::MAX),
+        }
     }
 }
 
@@ -685,13 +737,43 @@ fn follow_leader(
     mut metrics: watch::Receiver<ServerMetrics>,
 ) -> watch::Receiver<Option<RaftId>> {
     let (sender, leader) = watch::channel(metrics.borrow_and_update().current_leader);
+
     tasks.spawn_critical("Raft leader", async move {
         while metrics.changed().await.is_ok() {
             let new_leader = metrics.borrow_and_update().current_leader;
-            sender.send_if_modified(|leader| std::mem::replace(leader, new_leader) != new_leader);
+            sender.send_if_modified(|leader| {
+                let is_changed = *leader != new_leader;
+                *leader = new_leader;
+                is_changed
+            });
         }
     });
+
     leader
+}
+
+/// Returns the role in which the member `id` is shown.
+fn role_of(metrics: &Metrics, id: RaftId) -> RaftRole {
+    let members = metrics.membership_config.membership();
+    if members.get_node(&id).is_none() {
+        return RaftRole::Outside;
+    }
+    if metrics.current_leader == Some(id) {
+        return RaftRole::Leader;
+    }
+
+    // During a membership change, both the old and the new voter set must agree. Only a member of
+    // both sets is therefore shown as a voter.
+    let voter_sets = members.get_joint_config();
+    let is_voter = !voter_sets.is_empty() && voter_sets.iter().all(|set| set.contains(&id));
+    if is_voter { RaftRole::Voter } else { RaftRole::Learner }
+}
+
+/// Returns the number of entries that the member `id` lacks, which only the leader knows.
+fn lag_of(metrics: &Metrics, id: RaftId) -> Option<u64> {
+    let matched = *metrics.replication.as_ref()?.get(&id)?;
+    let matched_index = matched.map_or(0, |log_id| log_id.index);
+    Some(metrics.last_log_index.unwrap_or(0).saturating_sub(matched_index))
 }
 
 /// Raft id and node of the current leader, if known.

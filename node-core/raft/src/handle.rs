@@ -1,4 +1,8 @@
 //! Handle to the Raft group of the node's current cluster.
+//!
+//! A group does not live as long as the node: it is replaced when the node joins another cluster,
+//! or when a forced recovery starts a new *generation*. The rest of the node therefore keeps this
+//! handle, and asks it for the group at each use. A background task opens and closes the groups.
 
 use std::{fmt, path::PathBuf, sync::Arc, time::Duration};
 
@@ -30,11 +34,14 @@ pub struct ConsensusHandle {
     current: Arc<ArcSwapOption<RaftGroup>>,
     /// Signals each change of `current`.
     opened: watch::Sender<()>,
+    /// Current cluster and its membership, which determine the group to open.
     context: watch::Sender<ClusterContext>,
+    /// Folder that contains the stores of all groups.
     folder: PathBuf,
     thresholds: watch::Sender<VoterThresholds>,
     fault: watch::Receiver<Option<RaftStoreFault>>,
     quarantine_requests: mpsc::Sender<QuarantineRequest>,
+    /// Task that opens and closes the groups; `None` once the handle is closed.
     task: Arc<tokio::sync::Mutex<Option<Task>>>,
     /// Tasks that outlive a group.
     pub(super) tasks: TaskSet,
@@ -53,6 +60,7 @@ impl ConsensusHandle {
         let thresholds = watch::Sender::new(VoterThresholds::default());
         let (fault_sender, fault) = watch::channel(None);
         let (quarantine_requests, queue) = mpsc::channel(QUARANTINE_CAPACITY);
+
         let follower = GroupFollower {
             folder: folder.clone(),
             me,
@@ -66,6 +74,7 @@ impl ConsensusHandle {
         let tasks = TaskSet::default();
         let task = Task::spawn(tasks.critical("consensus", follower.run(changes, queue)));
         let task = Arc::new(tokio::sync::Mutex::new(Some(task)));
+
         Self {
             current,
             opened,
@@ -84,7 +93,8 @@ impl ConsensusHandle {
     pub(super) fn from_group(group: Arc<RaftGroup>) -> Self {
         let current = Arc::new(ArcSwapOption::from(Some(group)));
         let (quarantine_requests, _) = mpsc::channel(1);
-        let fault = watch::channel(None).1;
+        let (_, fault) = watch::channel(None);
+
         Self {
             current,
             opened: watch::Sender::default(),
@@ -102,9 +112,13 @@ impl ConsensusHandle {
     /// consensus no longer works.
     #[must_use]
     pub fn tasks(&self) -> Vec<TaskSet> {
-        let tasks_of_group =
-            |group: Arc<RaftGroup>| [group.calls.tasks.clone(), group.disk.tasks.clone()];
-        self.group().into_iter().flat_map(tasks_of_group).chain([self.tasks.clone()]).collect()
+        let mut task_sets = Vec::new();
+        if let Some(group) = self.group() {
+            task_sets.push(group.calls.tasks.clone());
+            task_sets.push(group.disk.tasks.clone());
+        }
+        task_sets.push(self.tasks.clone());
+        task_sets
     }
 
     /// Updates the membership of the cluster.
@@ -139,7 +153,8 @@ impl ConsensusHandle {
     pub async fn wait_for_group(&self) -> Result<Arc<RaftGroup>, ProposeError> {
         let mut opened = self.subscribe();
         let mut fault = self.fault();
-        let group = async {
+
+        let opening = async {
             loop {
                 opened.mark_unchanged();
                 if let Some(group) = self.group() {
@@ -148,14 +163,18 @@ impl ConsensusHandle {
                 if fault.borrow_and_update().is_some() {
                     return None;
                 }
+
                 tokio::select! {
                     changed = opened.changed() => changed.ok()?,
                     changed = fault.changed() => changed.ok()?,
                 }
             }
         };
-        let group = timeout(Self::OPEN_TIMEOUT, group).await;
-        group.ok().flatten().ok_or(ProposeError::NoLeader)
+
+        match timeout(Self::OPEN_TIMEOUT, opening).await {
+            Ok(Some(group)) => Ok(group),
+            _ => Err(ProposeError::NoLeader),
+        }
     }
 
     /// Signals each change of [`Self::group`].
@@ -178,9 +197,12 @@ impl ConsensusHandle {
     /// See [`RecoveryError`].
     pub async fn recover(&self) -> Result<(u64, u64), RecoveryError> {
         let group = self.group().ok_or(RecoveryError::Outside)?;
+
+        // The number is random, but never zero, which denotes the first generation.
         let bytes = entropy::bytes().map_err(ConsensusError::from)?;
         let generation = u64::from_be_bytes(bytes).max(1);
         let group_id = RaftGroupId { cluster: group.cluster(), generation };
+
         let revision = group.recover(&self.folder.join(group_id.to_string())).await?;
         Ok((generation, revision))
     }
@@ -201,24 +223,28 @@ impl ConsensusHandle {
         let (reply, receiver) = oneshot::channel();
         // If the task has ended, the send fails and drops `reply`. A closed handle has no damaged
         // store, so `NotDamaged` is the right error.
-        drop(self.quarantine_requests.send(reply).await);
+        let _ = self.quarantine_requests.send(reply).await;
         receiver.await.unwrap_or(Err(QuarantineError::NotDamaged))
     }
 
     /// Handles messages from another member.
     pub fn on_messages(&self, from: NodeId, messages: &[Bytes]) {
-        if let Some(group) = self.group() {
-            messages.iter().for_each(|message| group.on_message(from, message));
+        let Some(group) = self.group() else { return };
+
+        for message in messages {
+            group.on_message(from, message);
         }
     }
 
     /// Closes the Raft group permanently.
     pub async fn close(&self) {
+        // The task ends first, so that it cannot open another group.
         if let Some(task) = self.task.lock().await.take() {
             task.abort();
             // The task was aborted, so its result is only the cancellation.
-            drop(task.await);
+            let _ = task.await;
         }
+
         if let Some(group) = self.current.swap(None) {
             group.close().await;
         }

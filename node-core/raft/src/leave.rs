@@ -1,8 +1,9 @@
 //! Graceful leave: the remaining voters form a majority, and one of them takes the lead.
 //!
-//! openraft 0.9 has no leadership transfer; this module replaces that of Ongaro's dissertation
-//! (2014, section 3.10). The leader rejects proposals and stops its heartbeats; after the end of
-//! its lease, the voter with the longest log starts an election.
+//! openraft 0.9 lacks the leadership transfer of Ongaro's dissertation (2014, section 3.10), so
+//! this module substitutes for it. The leader rejects proposals and stops its heartbeats; after the
+//! end of its lease, the voter with the longest log starts an election. A *spare* is a member
+//! without a vote that can take over the vote of the leaving node.
 
 use std::{collections::BTreeSet, sync::atomic::Ordering, time::Duration};
 
@@ -12,7 +13,9 @@ use tokio::time::{Instant, sleep, timeout};
 
 use super::{
     group::{
-        RaftGroup, leader_of,
+        RaftGroup,
+        copies::matched_index,
+        leader_of,
         voters::{MembershipSnapshot, VoterReconciler},
     },
     packet::{RaftRequest, RaftResponse},
@@ -27,13 +30,14 @@ impl RaftGroup {
 
     /// Leaves like [`Self::leave`] before a sleep or a stop.
     ///
-    /// The only voter keeps its vote if only portable computers could take it from a fixed one,
-    /// since they could carry the vote away from the home network.
+    /// A fixed computer that is the only voter keeps its vote if only portable computers could take
+    /// it, because they could carry the vote away from the home network.
     pub async fn leave_temporarily(&self, limit: Duration) {
         let has_successor = {
             let membership = self.membership.borrow();
             !membership.electorate().is_disjoint(&membership.alive)
         };
+
         if has_successor || voters(&self.raft.metrics().borrow()).len() > 1 {
             self.leave(limit).await;
         }
@@ -50,6 +54,7 @@ impl RaftGroup {
             if metrics.running_state.is_err() || !is_voter || !self.quorum(&metrics).is_reached() {
                 return;
             }
+
             let remaining = deadline.saturating_duration_since(Instant::now());
             match leader_of(&metrics) {
                 Some((id, _)) if id == self.id => {
@@ -67,6 +72,7 @@ impl RaftGroup {
                 }
                 None => {}
             }
+
             sleep(Self::POLL_INTERVAL).await;
         }
     }
@@ -88,34 +94,27 @@ impl RaftGroup {
     async fn transfer_vote(&self, leaver: RaftId, limit: Duration) -> bool {
         let metrics = self.raft.metrics().borrow().clone();
         let old_voters = voters(&metrics);
-        let replication = metrics.replication.as_ref();
-        let matched_index = |id: RaftId| {
-            replication.and_then(|progress| *progress.get(&id)?).map_or(0, |log_id| log_id.index)
-        };
-        let last_index = metrics.last_log_index.unwrap_or(0);
-        let heirs = self.heirs(&metrics, leaver);
-        let spare =
-            self.best_successor(&metrics, |id| heirs.contains(&id) && !old_voters.contains(&id));
-        let spare =
-            spare.filter(|spare| matched_index(*spare) + VoterReconciler::MAX_LAG >= last_index);
-        let members = metrics.membership_config.membership();
-        let is_up = |id: &RaftId| {
-            members.get_node(id).is_some_and(|peer| self.is_reachable(*id, peer.node()))
-        };
-        let mut new_voters: BTreeSet<RaftId> =
-            old_voters.iter().copied().filter(|id| *id != leaver).chain(spare).collect();
-        let reaches_majority_of =
-            |size: usize| new_voters.iter().filter(|id| is_up(id)).count() > size / 2;
-        if !old_voters.contains(&leaver) || spare.is_none() && reaches_majority_of(old_voters.len())
-        {
+        if !old_voters.contains(&leaver) {
             return true;
         }
-        if !reaches_majority_of(new_voters.len()) {
-            new_voters.retain(is_up);
+
+        let mut new_voters = old_voters.clone();
+        new_voters.remove(&leaver);
+        if let Some(spare) = self.find_spare(&metrics, leaver) {
+            new_voters.insert(spare);
+        } else if self.reachable_members(&metrics, &new_voters).count() > old_voters.len() / 2 {
+            return true;
         }
+
+        let reachable: BTreeSet<RaftId> = self.reachable_members(&metrics, &new_voters).collect();
+        if reachable.len() <= new_voters.len() / 2 {
+            new_voters = reachable;
+        }
+        // If nobody can take the vote, another attempt would not help.
         if new_voters.is_empty() {
             return true;
         }
+
         self.leavers().insert(leaver);
         let change = ChangeMembers::ReplaceAllVoters(new_voters.clone());
         match timeout(limit, self.raft.change_membership(change, true)).await {
@@ -132,14 +131,28 @@ impl RaftGroup {
             }
             Err(_) => tracing::debug!("removal of the leaving node from the voters timed out"),
         }
+
         false
+    }
+
+    /// Returns the best member to take the vote of `leaver`, provided that its log is complete.
+    fn find_spare(&self, metrics: &Metrics, leaver: RaftId) -> Option<RaftId> {
+        let voter_ids = voters(metrics);
+        let heirs = self.heirs(metrics, leaver);
+        let spare =
+            self.best_successor(metrics, |id| heirs.contains(&id) && !voter_ids.contains(&id))?;
+
+        let last_index = metrics.last_log_index.unwrap_or(0);
+        let is_caught_up = matched_index(metrics, spare) + VoterReconciler::MAX_LAG >= last_index;
+        if is_caught_up { Some(spare) } else { None }
     }
 
     /// Returns the reachable members that may get the vote of `leaver`: portable computers only if
     /// no fixed one stays.
     fn heirs(&self, metrics: &Metrics, leaver: RaftId) -> BTreeSet<RaftId> {
-        let members = metrics.membership_config.membership().nodes();
+        let members = metrics.membership_config.membership();
         let mut heirs: Vec<(RaftId, NodeId)> = members
+            .nodes()
             .map(|(id, peer)| (*id, peer.node()))
             .filter(|(id, node)| *id != leaver && self.is_reachable(*id, *node))
             .collect();
@@ -148,6 +161,7 @@ impl RaftGroup {
         if heirs.iter().any(|(_, node)| electorate.contains(node)) {
             heirs.retain(|(_, node)| electorate.contains(node));
         }
+
         heirs.into_iter().map(|(id, _)| id).collect()
     }
 
@@ -157,13 +171,16 @@ impl RaftGroup {
         if metrics.current_leader != Some(self.id) {
             return RaftResponse::NotLeader;
         }
-        let mut members = metrics.membership_config.membership().nodes();
-        let leaver = members.find(|(_, peer)| peer.node() == from).map(|(id, _)| *id);
-        match leaver {
-            Some(leaver) if !self.transfer_vote(leaver, self.ack_timeout()).await => {
-                RaftResponse::MembershipChangePending
-            }
-            Some(_) | None => RaftResponse::Left,
+
+        let members = metrics.membership_config.membership();
+        let Some((&leaver, _)) = members.nodes().find(|(_, peer)| peer.node() == from) else {
+            return RaftResponse::Left;
+        };
+
+        if self.transfer_vote(leaver, self.ack_timeout()).await {
+            RaftResponse::Left
+        } else {
+            RaftResponse::MembershipChangePending
         }
     }
 
@@ -176,18 +193,23 @@ impl RaftGroup {
         else {
             return;
         };
-        let peer = metrics.membership_config.membership().get_node(&successor).copied();
-        let Some(node) = peer.map(super::types::RaftNode::node) else { return };
+        let Some(peer) = metrics.membership_config.membership().get_node(&successor) else {
+            return;
+        };
+        let node = peer.node();
+
         self.is_transferring.store(true, Ordering::Relaxed);
         self.raft.runtime_config().heartbeat(false);
         // Voters grant no vote until the lease of this leader has run out.
         sleep(Self::LEADER_LEASE + Self::POLL_INTERVAL).await;
+
         while Instant::now() < deadline {
             let leader = self.raft.metrics().borrow().current_leader;
             if leader.is_some_and(|leader| leader != self.id) {
                 tracing::info!(leader = ?node, "leadership was transferred");
                 break;
             }
+
             let call = self.calls.request(
                 node,
                 Some(successor),
@@ -197,16 +219,18 @@ impl RaftGroup {
             if let Err(error) = call.await {
                 tracing::debug!(%error, "successor did not start an election");
             }
+
             // Gives the election time to finish; another request would restart it.
             sleep(Self::POLL_INTERVAL + self.calls.timing().delay()).await;
         }
+
         // This node may lead again later, after a sleep or with a higher role.
         self.raft.runtime_config().heartbeat(true);
         self.is_transferring.store(false, Ordering::Relaxed);
     }
 
-    /// Reachable member with the longest log among those that may vote, and that `is_eligible`
-    /// accepts.
+    /// Returns the live member with the longest log among the members that may vote and that
+    /// `is_eligible` accepts. Between equal logs, a fixed computer wins over a portable one.
     fn best_successor(
         &self,
         metrics: &Metrics,
@@ -215,12 +239,17 @@ impl RaftGroup {
         let membership = self.membership.borrow().clone();
         let MembershipSnapshot { alive, portable, .. } = &membership;
         let replication = metrics.replication.as_ref()?;
-        let members = metrics.membership_config.membership().nodes();
-        members
+
+        metrics
+            .membership_config
+            .membership()
+            .nodes()
             .filter(|(id, peer)| is_eligible(**id) && alive.contains(&peer.node()))
             .filter(|(_, peer)| membership.may_vote(peer.node()))
             .max_by_key(|(id, peer)| {
-                (replication.get(id).copied().flatten(), !portable.contains(&peer.node()))
+                let last_replicated = replication.get(id).copied().flatten();
+                let is_fixed = !portable.contains(&peer.node());
+                (last_replicated, is_fixed)
             })
             .map(|(id, _)| *id)
     }

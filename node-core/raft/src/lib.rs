@@ -1,9 +1,12 @@
 //! Raft group of a cluster: replicates the cluster state in a single order.
 //!
-//! [openraft] runs the protocol. This module supplies the store, the state machine
-//! ([`ClusterState`](covey_cluster_logic::cluster_state::ClusterState)), the fabric as the network, and a
-//! reconciler that chooses the voters. Every cluster that the node has ever joined has a separate
-//! folder, which stays after the node leaves.
+//! [openraft] runs the protocol. This crate supplies the store, the state machine
+//! ([`ClusterState`](covey_cluster_logic::cluster_state::ClusterState)), the transport over the
+//! fabric (the network of the members), and a reconciler that chooses the voters. Every cluster
+//! that the node has ever joined has a separate folder, which stays after the node leaves.
+//!
+//! The node keeps a [`ConsensusHandle`], which opens the [`RaftGroup`] of its current cluster.
+//! [`Primitives`] offers locks, barriers and the like on top of that group.
 //!
 //! # Invariants
 //!
@@ -16,16 +19,16 @@
 //!   election, so that it returns from a partition or from sleep without raising the term.
 //! - **G5 An identity is a disk.** A node without its store gets a new Raft id, and counts as a new
 //!   member.
+//! - **G6 As if there were one.** Proposals and reads of all members are linearizable.
 //! - **G7 What was damaged is not believed.** A damaged store is quarantined, and the other members
 //!   refill an empty one. Without other members, a quarantine needs a user's confirmation.
 //! - **G8 No replay.** A member reports while its state is older than a state that it had before,
 //!   and its node starts no work based on such a state.
 //! - **G9 No observer decides.** An observer gets no vote, and its messages neither change the log
 //!   nor depose a leader. A voter that becomes an observer passes on its vote.
-//! - **G6 As if there were one.** Proposals and reads of all members are linearizable.
 //!
 //! Checked by `raft/tests.rs`, by seeds in `raft/tests/linearizability.rs`, and on real processes
-//! in `tests/cluster/{agreement,histories}.rs`.
+//! in `tests/cluster/{consensus,histories}.rs`.
 //!
 //! [openraft]: https://docs.rs/openraft
 

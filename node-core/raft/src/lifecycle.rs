@@ -1,4 +1,9 @@
 //! Task that opens and closes Raft groups, and handles faults of their stores.
+//!
+//! A node has at most one Raft group open: the current generation of its cluster. The task switches
+//! groups when the cluster or the generation changes. It also checks the store every second, and
+//! reopens the group once a fault, such as a full disk, has passed. A damaged store is never
+//! deleted but quarantined, which means that it is set aside and no longer read (G7).
 
 use std::{
     error::Error as _,
@@ -34,9 +39,11 @@ pub(super) type QuarantineRequest = oneshot::Sender<Result<NewGeneration, Quaran
 
 /// Task that opens and closes Raft groups.
 pub(super) struct GroupFollower {
+    /// Folder that contains one store per group.
     pub(super) folder: PathBuf,
     pub(super) me: NodeId,
     pub(super) transport: Arc<dyn RaftTransport>,
+    /// Group that is open at the moment.
     pub(super) current: Arc<ArcSwapOption<RaftGroup>>,
     /// Signals each change of `current`.
     pub(super) opened: watch::Sender<()>,
@@ -50,6 +57,7 @@ impl GroupFollower {
     /// Interval between two checks of the store.
     const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
+    /// Runs the task until the sender of `changes` is dropped.
     pub(super) async fn run(
         mut self,
         mut changes: watch::Receiver<ClusterContext>,
@@ -61,6 +69,7 @@ impl GroupFollower {
                     if changed.is_err() {
                         return;
                     }
+
                     let context = changes.borrow_and_update().clone();
                     if let Some((cluster, membership)) = context {
                         self.update_membership(cluster, membership).await;
@@ -69,7 +78,7 @@ impl GroupFollower {
                 Some(reply) = quarantine_requests.recv() => {
                     let result = self.start_new_generation().await;
                     // The caller may be gone.
-                    drop(reply.send(result));
+                    let _ = reply.send(result);
                 }
                 _ = timer::pause(Self::CHECK_INTERVAL), if self.target.is_some() => {
                     self.supervise().await;
@@ -78,6 +87,7 @@ impl GroupFollower {
         }
     }
 
+    /// Passes the membership on to the open group, or switches to the group that it names.
     async fn update_membership(&mut self, cluster: ClusterId, membership: MembershipSnapshot) {
         let group_id = RaftGroupId { cluster, generation: membership.generation };
         if let Some((target_id, sender)) = &self.target
@@ -86,8 +96,10 @@ impl GroupFollower {
             sender.send_replace(membership);
             return;
         }
+
         self.close_group().await;
-        self.target = Some((group_id, watch::channel(membership).0));
+        let (sender, _) = watch::channel(membership);
+        self.target = Some((group_id, sender));
         self.fault.send_replace(None);
         self.open().await;
     }
@@ -103,21 +115,22 @@ impl GroupFollower {
     /// Opens the store. A damaged store is quarantined and replaced, if other members can refill
     /// it.
     async fn open(&self) {
-        let Some((group_id, membership)) = &self.target else { return };
+        let Some((group_id, _)) = &self.target else { return };
         let path = self.folder.join(group_id.to_string());
         let Err(error) = self.try_open(&path).await else {
             self.fault.send_replace(None);
             return;
         };
+
         let reason = describe(&error);
-        let is_alone = membership.borrow().members.len() < 2;
-        if error.is_damage() && !is_alone {
+        if error.is_damage() && self.has_other_members() {
             tracing::warn!(reason, "Raft store is damaged");
             if let Err(error) = self.replace_store(&path).await {
                 let reason = error.to_string();
                 self.set_fault(RaftStoreFault::Unusable { path, reason });
             }
         } else if error.is_damage() {
+            // No other member has the data, so a user must decide whether to give it up (G7).
             self.set_fault(RaftStoreFault::Damaged { path, reason });
         } else if let Err(refusal) = volume::probe(&self.folder) {
             self.set_fault(RaftStoreFault::Stopped { path, refusal });
@@ -126,13 +139,21 @@ impl GroupFollower {
         }
     }
 
+    /// Returns `true` if the cluster has other members, which can refill an empty store.
+    fn has_other_members(&self) -> bool {
+        self.target.as_ref().is_some_and(|(_, membership)| membership.borrow().members.len() > 1)
+    }
+
+    /// Opens the target group from the store at `path`, and makes it the current group.
     async fn try_open(&self, path: &Path) -> Result<(), ConsensusError> {
         let Some((group_id, membership)) = &self.target else { return Ok(()) };
+
         let membership = membership.subscribe();
         let thresholds = self.thresholds.clone();
         let transport = Arc::clone(&self.transport);
         let group =
             RaftGroup::open(path, *group_id, self.me, transport, membership, thresholds).await?;
+
         self.current.store(Some(group));
         self.opened.send_replace(());
         Ok(())
@@ -157,22 +178,21 @@ impl GroupFollower {
     /// Checks the store, and reopens it once the cause of its fault has passed.
     async fn supervise(&self) {
         let fault = self.fault.borrow().clone();
-        let path = self.target.as_ref().map(|(group_id, _)| self.folder.join(group_id.to_string()));
-        let (Some(path), group) = (path, self.current.load_full()) else { return };
+        let Some((group_id, _)) = &self.target else { return };
+        let path = self.folder.join(group_id.to_string());
+        let group = self.current.load_full();
         let is_stopped = group.as_ref().is_none_or(|group| group.has_stopped());
+
         match (fault, group) {
             (Some(RaftStoreFault::Damaged { .. }), _) => {
-                let is_alone =
-                    |(_, membership): &(RaftGroupId, watch::Sender<MembershipSnapshot>)| {
-                        membership.borrow().members.len() < 2
-                    };
-                // New members can refill an empty store.
-                if !self.target.as_ref().is_some_and(is_alone) {
+                // Members that have joined in the meantime can refill an empty store.
+                if self.has_other_members() {
                     self.open().await;
                 }
             }
             (Some(RaftStoreFault::Refilling { .. }), Some(group)) if !is_stopped => {
                 if group.is_caught_up() {
+                    tracing::info!("Raft store is refilled by the other members");
                     self.fault.send_replace(None);
                 }
             }
@@ -193,16 +213,22 @@ impl GroupFollower {
     /// generation, so that the request can be repeated after a failure. The founder of the cluster
     /// is not required, since that node may be gone.
     async fn start_new_generation(&self) -> Result<NewGeneration, QuarantineError> {
-        let is_damaged = matches!(&*self.fault.borrow(), Some(RaftStoreFault::Damaged { .. }));
-        let Some((group_id, membership)) = self.target.as_ref().filter(|_| is_damaged) else {
+        if !matches!(&*self.fault.borrow(), Some(RaftStoreFault::Damaged { .. })) {
+            return Err(QuarantineError::NotDamaged);
+        }
+        let Some((group_id, membership)) = &self.target else {
             return Err(QuarantineError::NotDamaged);
         };
+
         if membership.borrow().members.get(&self.me) < Some(&Role::Admin) {
             return Err(QuarantineError::Forbidden);
         }
+
+        // The number is random, but never zero, which stands for the first generation.
         let bytes = entropy::bytes().map_err(ConsensusError::from)?;
         let next_id = RaftGroupId { generation: u64::from_be_bytes(bytes).max(1), ..*group_id };
         create_empty_generation(&self.folder.join(next_id.to_string()), self.me).await?;
+
         Ok(NewGeneration {
             quarantined: self.folder.join(group_id.to_string()),
             generation: next_id.generation,
@@ -219,5 +245,6 @@ fn describe(error: &ConsensusError) -> String {
         message.push_str(&error.to_string());
         cause = error.source();
     }
+
     message
 }

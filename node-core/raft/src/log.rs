@@ -1,4 +1,8 @@
 //! Raft log: read from memory, persisted on disk.
+//!
+//! This is the log storage that openraft calls. Every entry that has not been purged is cached, so
+//! reads never wait for the disk. Writes change the cache and go to `LogDisk`, which makes them
+//! durable.
 
 use std::{collections::BTreeMap, fmt::Debug, io, ops::RangeBounds, sync::Arc};
 
@@ -21,18 +25,29 @@ const MAX_APPEND_BYTES: usize = 256 * 1024;
 /// Log of one Raft group; clones share it.
 #[derive(Clone, Debug)]
 pub(super) struct RaftLog {
+    /// Raft id of this member.
     id: RaftId,
     disk: LogDisk,
     cache: Arc<Mutex<CachedEntries>>,
 }
 
+/// Copy of the log and the vote in memory.
 #[derive(Debug)]
 struct CachedEntries {
-    /// Entries with their encoded length.
-    entries: BTreeMap<u64, (LogEntry, usize)>,
+    /// Entries by their index.
+    entries: BTreeMap<u64, CachedEntry>,
+    /// Encoded length of all entries.
     bytes: usize,
+    /// Last entry that was removed because a snapshot covers it.
     purged: Option<LogId>,
     vote: Option<Vote>,
+}
+
+#[derive(Debug)]
+struct CachedEntry {
+    entry: LogEntry,
+    /// Encoded length of the entry.
+    bytes: usize,
 }
 
 impl RaftLog {
@@ -40,10 +55,12 @@ impl RaftLog {
         let vote = loaded.vote.map(|vote| end_stale_leadership(vote, loaded.id));
         let mut cache =
             CachedEntries { entries: BTreeMap::new(), bytes: 0, purged: loaded.purged, vote };
+
         for (_, entry) in std::mem::take(&mut loaded.entries) {
             let bytes = wire::to_bytes(&entry).map_or(0, |bytes| bytes.len());
             cache.insert(entry, bytes);
         }
+
         Self { id: loaded.id, disk, cache: Arc::new(Mutex::new(cache)) }
     }
 
@@ -53,14 +70,13 @@ impl RaftLog {
 
     /// Returns the entries after `index`.
     pub(super) fn after(&self, index: u64) -> Vec<LogEntry> {
-        self.cache.lock().entries.range(index + 1..).map(|(_, (entry, _))| entry.clone()).collect()
+        self.cache.lock().copy_range(index + 1..)
     }
 
     /// Term and index of the last entry, or of the last purged one.
     pub(super) fn last(&self) -> (u64, u64) {
-        let cache = self.cache.lock();
-        let last = cache.entries.last_key_value().map(|(_, (entry, _))| entry.log_id);
-        last.or(cache.purged).map_or((0, 0), |id| (id.leader_id.term, id.index))
+        let last = self.cache.lock().last_log_id();
+        last.map_or((0, 0), |id| (id.leader_id.term, id.index))
     }
 
     /// Encoded length of all entries.
@@ -70,17 +86,37 @@ impl RaftLog {
 }
 
 impl CachedEntries {
-    fn insert(&mut self, entry: LogEntry, bytes: usize) {
-        let replaced_entry = self.entries.insert(entry.log_id.index, (entry, bytes));
-        self.bytes += bytes;
-        self.bytes -= replaced_entry.map_or(0, |(_, bytes)| bytes);
+    /// Returns the id of the last entry, or of the last purged entry if the log is empty.
+    fn last_log_id(&self) -> Option<LogId> {
+        match self.entries.last_key_value() {
+            Some((_, last)) => Some(last.entry.log_id),
+            None => self.purged,
+        }
     }
 
-    /// Keeps the entries before `index`, and returns the rest.
-    fn split_off(&mut self, index: u64) -> BTreeMap<u64, (LogEntry, usize)> {
-        let rest = self.entries.split_off(&index);
-        self.bytes -= rest.values().map(|(_, bytes)| bytes).sum::<usize>();
-        rest
+    fn copy_range(&self, indexes: impl RangeBounds<u64>) -> Vec<LogEntry> {
+        self.entries.range(indexes).map(|(_, cached)| cached.entry.clone()).collect()
+    }
+
+    fn insert(&mut self, entry: LogEntry, bytes: usize) {
+        let index = entry.log_id.index;
+        self.bytes += bytes;
+        if let Some(replaced) = self.entries.insert(index, CachedEntry { entry, bytes }) {
+            self.bytes -= replaced.bytes;
+        }
+    }
+
+    /// Removes the entries up to and including `last`.
+    fn purge(&mut self, last: LogId) {
+        self.purged = Some(last);
+        self.entries = self.entries.split_off(&(last.index + 1));
+        self.bytes = self.entries.values().map(|cached| cached.bytes).sum();
+    }
+
+    /// Removes the entries from `index` on.
+    fn truncate(&mut self, index: u64) {
+        let removed = self.entries.split_off(&index);
+        self.bytes -= removed.values().map(|cached| cached.bytes).sum::<usize>();
     }
 }
 
@@ -114,7 +150,7 @@ impl RaftLogReader<Types> for RaftLog {
         &mut self,
         range: R,
     ) -> Result<Vec<LogEntry>, StorageError> {
-        Ok(self.cache.lock().entries.range(range).map(|(_, (entry, _))| entry.clone()).collect())
+        Ok(self.cache.lock().copy_range(range))
     }
 
     /// Returns at least one entry, and further ones up to [`MAX_APPEND_BYTES`].
@@ -124,12 +160,18 @@ impl RaftLogReader<Types> for RaftLog {
         end: u64,
     ) -> Result<Vec<LogEntry>, StorageError> {
         let cache = self.cache.lock();
+        let mut entries = Vec::new();
         let mut bytes = 0;
-        let entries = cache.entries.range(start..end).take_while(|(index, (_, size))| {
-            bytes += size;
-            **index == start || bytes <= MAX_APPEND_BYTES
-        });
-        Ok(entries.map(|(_, (entry, _))| entry.clone()).collect())
+
+        for (index, cached) in cache.entries.range(start..end) {
+            bytes += cached.bytes;
+            if *index != start && bytes > MAX_APPEND_BYTES {
+                break;
+            }
+            entries.push(cached.entry.clone());
+        }
+
+        Ok(entries)
     }
 }
 
@@ -138,8 +180,7 @@ impl RaftLogStorage<Types> for RaftLog {
 
     async fn get_log_state(&mut self) -> Result<LogState<Types>, StorageError> {
         let cache = self.cache.lock();
-        let last = cache.entries.last_key_value().map(|(_, (entry, _))| entry.log_id);
-        Ok(LogState { last_purged_log_id: cache.purged, last_log_id: last.or(cache.purged) })
+        Ok(LogState { last_purged_log_id: cache.purged, last_log_id: cache.last_log_id() })
     }
 
     async fn get_log_reader(&mut self) -> Self {
@@ -148,8 +189,11 @@ impl RaftLogStorage<Types> for RaftLog {
 
     async fn save_vote(&mut self, vote: &Vote) -> Result<(), StorageError> {
         let write = LogWrite::Meta(LogDisk::VOTE, encode(ErrorSubject::Vote, vote)?);
-        let result = self.disk.write_durable(vec![write]).await;
-        result.map_err(|error| storage_error(ErrorSubject::Vote, &error))?;
+        self.disk
+            .write_durable(vec![write])
+            .await
+            .map_err(|error| storage_error(ErrorSubject::Vote, &error))?;
+
         self.cache.lock().vote = Some(*vote);
         Ok(())
     }
@@ -179,28 +223,28 @@ impl RaftLogStorage<Types> for RaftLog {
             self.cache.lock().insert(entry, bytes.len());
             writes.push(LogWrite::Entry(index, bytes));
         }
+
         callback.log_io_completed(self.disk.append(writes, is_from_leader).await);
         Ok(())
     }
 
     async fn truncate(&mut self, log_id: LogId) -> Result<(), StorageError> {
-        drop(self.cache.lock().split_off(log_id.index));
-        let result = self.disk.write_durable(vec![LogWrite::Truncate(log_id.index)]).await;
-        result.map_err(|error| storage_error(ErrorSubject::Log(log_id), &error))
+        self.cache.lock().truncate(log_id.index);
+
+        self.disk
+            .write_durable(vec![LogWrite::Truncate(log_id.index)])
+            .await
+            .map_err(|error| storage_error(ErrorSubject::Log(log_id), &error))
     }
 
     async fn purge(&mut self, log_id: LogId) -> Result<(), StorageError> {
-        {
-            let mut cache = self.cache.lock();
-            cache.purged = Some(log_id);
-            let rest = cache.split_off(log_id.index + 1);
-            cache.bytes = rest.values().map(|(_, bytes)| bytes).sum();
-            cache.entries = rest;
-        }
-        let subject = || ErrorSubject::Log(log_id);
-        let purge_marker = LogWrite::Meta(LogDisk::PURGED, encode(subject(), &log_id)?);
-        let writes = vec![purge_marker, LogWrite::Purge(log_id.index)];
-        let result = self.disk.purge(log_id.index, writes).await;
-        result.map_err(|error| storage_error(subject(), &error))
+        self.cache.lock().purge(log_id);
+
+        let marker = encode(ErrorSubject::Log(log_id), &log_id)?;
+        let writes = vec![LogWrite::Meta(LogDisk::PURGED, marker), LogWrite::Purge(log_id.index)];
+        self.disk
+            .purge(log_id.index, writes)
+            .await
+            .map_err(|error| storage_error(ErrorSubject::Log(log_id), &error))
     }
 }

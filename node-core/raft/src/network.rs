@@ -1,4 +1,7 @@
-//! Network of openraft, on top of the fabric.
+//! Network of openraft, on top of the fabric (the network of the cluster's members).
+//!
+//! openraft creates a link for each member that it talks to. The link sends appends, votes and
+//! snapshots as requests through `RaftCalls`, and converts the responses and errors back.
 
 use std::{io, sync::Arc, time::Duration};
 
@@ -73,6 +76,15 @@ impl RaftPeer {
             .map_err(rpc_error)
     }
 
+    /// Waits until the entry at `index` is on this node's disk, at most as long as for a response.
+    async fn wait_until_durable(&self, index: u64) -> io::Result<()> {
+        let limit = self.calls.timing().request_timeout(self.peer.node());
+        match timeout(limit, self.disk.wait_until_durable(index)).await {
+            Ok(result) => result,
+            Err(_) => Err(io::ErrorKind::TimedOut.into()),
+        }
+    }
+
     #[expect(clippy::result_large_err, reason = "the error type is defined by openraft")]
     fn append_result(
         &self,
@@ -93,6 +105,7 @@ impl RaftPeer {
     }
 }
 
+/// Converts a failed call for openraft, which backs off only from an unreachable member.
 fn rpc_error<E: std::error::Error>(error: RaftCallError) -> RpcError<E> {
     match error {
         RaftCallError::NotConnected | RaftCallError::Elsewhere => {
@@ -117,11 +130,11 @@ impl RaftNetwork<Types> for RaftPeer {
         if let Some(commit) = rpc.leader_commit {
             // Followers may have an entry on disk before this leader does. The commit index is
             // announced only after the entry is durable here too.
-            let limit = self.calls.timing().request_timeout(self.peer.node());
-            let sync_result = timeout(limit, self.disk.wait_until_durable(commit.index)).await;
-            let sync_result = sync_result.unwrap_or_else(|_| Err(io::ErrorKind::TimedOut.into()));
-            sync_result.map_err(|error| RPCError::Network(NetworkError::new(&error)))?;
+            self.wait_until_durable(commit.index)
+                .await
+                .map_err(|error| RPCError::Network(NetworkError::new(&error)))?;
         }
+
         let commit = rpc.leader_commit;
         let acked_recently =
             self.last_ack.is_some_and(|acked_at| acked_at.elapsed() < RECENT_ACK_WINDOW);
@@ -132,12 +145,14 @@ impl RaftNetwork<Types> for RaftPeer {
             self.stream.send_commit(rpc);
             return Ok(AppendEntriesResponse::Success);
         }
+
         let sent_at = Instant::now();
         let response = self.request(RaftRequest::Append(rpc), &option).await?;
         if matches!(response, RaftResponse::Append(Ok(AppendEntriesResponse::Success))) {
             self.last_ack = Some(sent_at);
             self.stream.on_acknowledged(commit);
         }
+
         self.append_result(response)
     }
 

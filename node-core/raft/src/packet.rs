@@ -1,4 +1,8 @@
 //! Messages between the members of a Raft group: a version byte, then a packet.
+//!
+//! Besides the three requests of Raft itself (append, vote and install a snapshot), members forward
+//! proposals and reads to the leader, and coordinate elections and departures. The module
+//! `peer_client` sends requests, and `server` answers them.
 
 use bytes::Bytes;
 use covey_cluster_logic::cluster_state::{ApplyResponse, ProposalEntry};
@@ -111,7 +115,11 @@ impl RaftPacket {
     /// Decodes a message; `None` if the version differs or the bytes are invalid.
     pub(super) fn decode(bytes: &[u8]) -> Option<Self> {
         let (version, rest) = bytes.split_first()?;
-        (*version == VERSION).then(|| wire::from_bytes(rest).ok()).flatten()
+        if *version != VERSION {
+            return None;
+        }
+
+        wire::from_bytes(rest).ok()
     }
 }
 

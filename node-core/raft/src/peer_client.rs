@@ -1,4 +1,8 @@
 //! Requests to other members, each with a deadline.
+//!
+//! The transport carries only one-way messages, and may lose them. `RaftCalls` builds calls on top
+//! of it: every request gets an id, which its response repeats. The round trips are measured along
+//! the way, so that timeouts grow on a slow network.
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap, btree_map::Entry},
@@ -150,32 +154,43 @@ impl RaftCalls {
         let is_measured = request.takes_one_round_trip();
         let id = self.next_id.fetch_add(1, Ordering::Relaxed);
         let packet = RaftPacket::Request { id, group: self.group, to, request };
+
         let (sender, receiver) = oneshot::channel();
         self.pending_replies.lock().insert((node, id), sender);
         // Removes the entry however the call ends, even if the future is dropped.
-        let _guard = PendingReply(self, (node, id));
+        let _guard = PendingReply { calls: self, node, id };
+
         let Some(bytes) = packet.encode() else { return Err(RaftCallError::NotConnected) };
         let blocks = u32::try_from(bytes.len() / BLOCK_LEN).unwrap_or(u32::MAX);
+        let transfer_time = BLOCK_TIME * blocks;
+
         if is_measured {
             let max_sample = self.timing.request_timeout(node);
             timeout = timeout.max(max_sample);
-            let sent_at = Instant::now() + BLOCK_TIME * blocks;
+            let sent_at = Instant::now() + transfer_time;
             self.track_round_trip(id, MeasuredRequest { node, sent_at, max_sample });
         }
+
         if !self.transport.send(node, bytes) {
             return Err(RaftCallError::NotConnected);
         }
-        match tokio::time::timeout(timeout + BLOCK_TIME * blocks, receiver).await {
-            Ok(Ok(RaftResponse::WrongRecipient)) => {
-                self.replaced.lock().extend(to);
-                Err(RaftCallError::Elsewhere)
+
+        let Ok(Ok(response)) = tokio::time::timeout(timeout + transfer_time, receiver).await else {
+            return Err(RaftCallError::TimedOut);
+        };
+
+        // Every response shows whether the node still has the store with the expected Raft id.
+        if matches!(response, RaftResponse::WrongRecipient) {
+            if let Some(member) = to {
+                self.replaced.lock().insert(member);
             }
-            Ok(Ok(response)) => {
-                self.replaced.lock().retain(|id| Some(*id) != to);
-                Ok(response)
-            }
-            Ok(Err(_)) | Err(_) => Err(RaftCallError::TimedOut),
+            return Err(RaftCallError::Elsewhere);
         }
+        if let Some(member) = to {
+            self.replaced.lock().remove(&member);
+        }
+
+        Ok(response)
     }
 
     /// Registers a request for a round-trip sample, and forgets old requests that got no response.
@@ -186,6 +201,7 @@ impl RaftCalls {
         {
             oldest.remove();
         }
+
         measured_requests.insert(id, request);
     }
 
@@ -201,7 +217,8 @@ impl RaftCalls {
 
     /// Sends a response.
     pub(super) fn send_response(&self, to: NodeId, id: u64, response: RaftResponse) {
-        if let Some(bytes) = (RaftPacket::Response { id, response }).encode() {
+        let packet = RaftPacket::Response { id, response };
+        if let Some(bytes) = packet.encode() {
             self.transport.send(to, bytes);
         }
     }
@@ -213,7 +230,8 @@ impl RaftCalls {
         to: RaftId,
         append: AppendEntriesRequest<Types>,
     ) {
-        if let Some(bytes) = (RaftPacket::CommitNotice { group: self.group, to, append }).encode() {
+        let packet = RaftPacket::CommitNotice { group: self.group, to, append };
+        if let Some(bytes) = packet.encode() {
             self.transport.send(node, bytes);
         }
     }
@@ -226,17 +244,23 @@ impl RaftCalls {
             let MeasuredRequest { node, sent_at, max_sample } = request.remove();
             self.timing.record_round_trip(node, sent_at.elapsed().min(max_sample));
         }
+
         if let Some(sender) = self.pending_replies.lock().remove(&(from, id)) {
-            drop(sender.send(response));
+            // The caller may have timed out just now.
+            let _ = sender.send(response);
         }
     }
 }
 
 /// Entry of a pending request, removed on drop.
-struct PendingReply<'a>(&'a RaftCalls, (NodeId, u64));
+struct PendingReply<'a> {
+    calls: &'a RaftCalls,
+    node: NodeId,
+    id: u64,
+}
 
 impl Drop for PendingReply<'_> {
     fn drop(&mut self) {
-        self.0.pending_replies.lock().remove(&self.1);
+        self.calls.pending_replies.lock().remove(&(self.node, self.id));
     }
 }

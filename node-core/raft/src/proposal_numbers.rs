@@ -1,4 +1,8 @@
 //! Numbers of the proposals of this process.
+//!
+//! A proposal whose outcome is unknown may be submitted again, and its number lets the cluster
+//! state recognise the repetition. Each proposal also carries the oldest number that is still
+//! pending, so that the cluster state can forget all earlier numbers.
 
 use std::{collections::BTreeSet, sync::Arc};
 
@@ -17,6 +21,7 @@ pub(super) struct ProposalNumbers {
 #[derive(Debug, Default)]
 struct IssuedNumbers {
     next: u64,
+    /// Numbers whose `ProposalNumber` has not been dropped yet.
     pending: BTreeSet<u64>,
 }
 
@@ -32,6 +37,7 @@ impl ProposalNumbers {
         Ok(Self { process: u64::from_be_bytes(entropy::bytes()?), issued: Mutex::default() })
     }
 
+    /// Issues the next number, which stays pending until it is dropped.
     pub(super) fn next(self: &Arc<Self>) -> ProposalNumber {
         let mut issued = self.issued.lock();
         let number = issued.next;
@@ -39,6 +45,7 @@ impl ProposalNumbers {
         issued.pending.insert(number);
         let oldest = issued.pending.first().copied().unwrap_or(number);
         drop(issued);
+
         let id = ProposalId { process: self.process, number, oldest };
         ProposalNumber { numbers: Arc::clone(self), id }
     }

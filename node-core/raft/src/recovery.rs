@@ -23,7 +23,7 @@ use super::{
     error::ConsensusError,
     group::RaftGroup,
     packet::{RaftRequest, RaftResponse},
-    types::{LogId, ProposalBatch, RaftId, RaftNode, SnapshotMeta, Vote},
+    types::{LogId, ProposalBatch, RaftNode, SnapshotMeta, Vote},
 };
 
 /// Data that a forced recovery on this node would keep, and may lose.
@@ -76,13 +76,19 @@ impl RaftGroup {
         let config = Arc::clone(&self.raft.metrics().borrow().membership_config);
         let group = config.membership();
         let cluster = self.membership.borrow();
-        let is_removed = |id: &&RaftId| {
-            group.get_node(id).is_some_and(|peer| !cluster.members.contains_key(&peer.node()))
-        };
-        let has_no_majority = |voters: &BTreeSet<RaftId>| {
-            !voters.is_empty() && voters.iter().filter(is_removed).count() * 2 >= voters.len()
-        };
-        group.get_node(&self.id).is_some() && group.get_joint_config().iter().any(has_no_majority)
+        if group.get_node(&self.id).is_none() {
+            return false;
+        }
+
+        // While the voters change, there are two sets of them, and each needs its own majority.
+        group.get_joint_config().iter().any(|voters| {
+            let removed = voters
+                .iter()
+                .filter_map(|id| group.get_node(id))
+                .filter(|peer| !cluster.members.contains_key(&peer.node()))
+                .count();
+            !voters.is_empty() && removed * 2 >= voters.len()
+        })
     }
 
     /// Returns the data that a forced recovery would keep, and may lose.
@@ -94,29 +100,42 @@ impl RaftGroup {
         let metrics = self.raft.metrics().borrow().clone();
         let quorum = self.quorum(&metrics);
         let members = metrics.membership_config.membership();
+
         if members.get_node(&self.id).is_none() {
             return Err(RecoveryError::Outside);
         }
         if quorum.is_reached() {
             return Err(RecoveryError::HasQuorum);
         }
+
+        // The recovery must run on the reachable member with the longest log, which loses least.
         let alive = self.membership.borrow().alive.clone();
-        for (id, peer) in members.nodes().filter(|(_, peer)| alive.contains(&peer.node())) {
-            if let Ok(RaftResponse::Identity { last, .. }) = self
-                .calls
-                .request(peer.node(), Some(*id), RaftRequest::Identify, QUERY_TIMEOUT)
-                .await
+        for (id, peer) in members.nodes() {
+            let node = peer.node();
+            if !alive.contains(&node) {
+                continue;
+            }
+
+            let response =
+                self.calls.request(node, Some(*id), RaftRequest::Identify, QUERY_TIMEOUT).await;
+            if let Ok(RaftResponse::Identity { last, .. }) = response
                 && last > self.log.last()
             {
-                return Err(RecoveryError::LongerLog { node: peer.node() });
+                return Err(RecoveryError::LongerLog { node });
             }
         }
-        let voters = members.voter_ids().filter_map(|id| Some((id, members.get_node(&id)?.node())));
+
         let (state, unconfirmed) = self.latest_state();
-        let lost: BTreeSet<NodeId> = voters
-            .filter(|(id, node)| !self.is_reachable(*id, *node))
-            .map(|(_, node)| node)
-            .collect();
+
+        let mut lost = BTreeSet::new();
+        for id in members.voter_ids() {
+            if let Some(peer) = members.get_node(&id)
+                && !self.is_reachable(id, peer.node())
+            {
+                lost.insert(peer.node());
+            }
+        }
+
         Ok(RecoveryPreview {
             voters_reachable: quorum.have,
             voters_needed: quorum.need,
@@ -131,14 +150,16 @@ impl RaftGroup {
     pub(super) fn latest_state(&self) -> (ClusterState, u64) {
         let (mut state, applied) = self.state.copy();
         let applied_revision = state.revision();
+
         for entry in self.log.after(applied) {
             if let EntryPayload::Normal(ProposalBatch(proposals)) = entry.payload {
                 for proposal in proposals.iter() {
                     // Only the resulting state matters; no caller waits for the response.
-                    drop(state.apply(proposal.clone()));
+                    let _ = state.apply(proposal.clone());
                 }
             }
         }
+
         let unconfirmed = state.revision() - applied_revision;
         (state, unconfirmed)
     }
@@ -150,15 +171,18 @@ impl RaftGroup {
     ///
     /// See [`RecoveryError`].
     pub async fn recover(&self, path: &Path) -> Result<u64, RecoveryError> {
+        // The preview fails if a recovery is not needed, or should run on another member.
         self.recovery().await?;
         if self.membership.borrow().members.get(&self.me) < Some(&Role::Admin) {
             return Err(RecoveryError::Forbidden);
         }
+
         let (mut state, _) = self.latest_state();
         state.begin_generation();
         let (term, index) = self.log.last();
         let last = LogId::new(openraft::CommittedLeaderId::new(term, self.id), index);
         write_generation(path, self.me, &state, last).await?;
+
         Ok(state.revision())
     }
 }
@@ -180,6 +204,7 @@ async fn write_generation(
     last: LogId,
 ) -> Result<(), ConsensusError> {
     let (disk, loaded) = LogDisk::open(path).await?;
+
     let nodes = BTreeMap::from([(loaded.id, RaftNode::from(me))]);
     let membership = Membership::new(vec![[loaded.id].into()], nodes);
     let meta = SnapshotMeta {
@@ -187,22 +212,21 @@ async fn write_generation(
         last_membership: openraft::StoredMembership::new(Some(last), membership),
         snapshot_id: format!("recovered-{}", last.index),
     };
-    let write_meta = |key, bytes: Result<Vec<u8>, wire::FormatError>| {
-        let bytes = bytes.map_err(|source| ConsensusError::Damaged {
-            path: path.to_owned(),
-            what: "the metadata to be written",
-            source,
-        });
-        bytes.map(|bytes| LogWrite::Meta(key, bytes))
-    };
-    let state = wire::to_bytes(state);
-    let snapshot = state.and_then(|state| wire::to_bytes(&(meta, state)));
+
+    // The new store looks like a store whose whole log was purged after a snapshot.
+    let snapshot = wire::to_bytes(state).and_then(|bytes| wire::to_bytes(&(meta, bytes)));
     let vote = Vote::new(last.leader_id.term + 1, loaded.id);
+    let encoding_error = |source| ConsensusError::Damaged {
+        path: path.to_owned(),
+        what: "the metadata to be written",
+        source,
+    };
     let writes = vec![
-        write_meta(LogDisk::SNAPSHOT, snapshot)?,
-        write_meta(LogDisk::PURGED, wire::to_bytes(&last))?,
-        write_meta(LogDisk::VOTE, wire::to_bytes(&vote))?,
+        LogWrite::Meta(LogDisk::SNAPSHOT, snapshot.map_err(encoding_error)?),
+        LogWrite::Meta(LogDisk::PURGED, wire::to_bytes(&last).map_err(encoding_error)?),
+        LogWrite::Meta(LogDisk::VOTE, wire::to_bytes(&vote).map_err(encoding_error)?),
     ];
+
     let result = disk.write_durable(writes).await;
     disk.close().await;
     result.map_err(|error| ConsensusError::Raft(error.to_string()))

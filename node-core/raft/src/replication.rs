@@ -24,7 +24,10 @@ type AppendRequest = AppendEntriesRequest<Types>;
 #[derive(Debug)]
 pub(super) struct ReplicationStream {
     calls: Arc<RaftCalls>,
-    target: (RaftNode, RaftId),
+    /// Node of the follower.
+    peer: RaftNode,
+    /// Raft id of the follower.
+    target: RaftId,
     /// Commit index that was sent, or is scheduled.
     sent_commit: Option<LogId>,
     /// Time of the last message without an entry.
@@ -49,14 +52,14 @@ struct DelayedAppend {
 
 impl ReplicationStream {
     pub(super) fn new(calls: Arc<RaftCalls>, node: RaftNode, id: RaftId) -> Self {
-        let waiter = AppendWaiter::default();
         Self {
             calls,
-            target: (node, id),
+            peer: node,
+            target: id,
             sent_commit: None,
             last_message: None,
             is_under_load: false,
-            waiter,
+            waiter: AppendWaiter::default(),
         }
     }
 
@@ -81,42 +84,52 @@ impl ReplicationStream {
     /// Sends the commit index: at once, or under load after `COMMIT_PIGGYBACK_DELAY`.
     pub(super) fn send_commit(&mut self, append: AppendRequest) {
         let now = Instant::now();
-        (self.sent_commit, self.last_message) = (append.leader_commit, Some(now));
+        self.sent_commit = append.leader_commit;
+        self.last_message = Some(now);
+
         if !self.is_under_load {
-            self.calls.send_one_way(self.target.0.node(), self.target.1, append);
+            self.calls.send_one_way(self.peer.node(), self.target, append);
             return;
         }
+
         let was_scheduled = {
             let mut delayed = self.waiter.lock();
             delayed.next = Some((now + COMMIT_PIGGYBACK_DELAY, append));
             std::mem::replace(&mut delayed.is_scheduled, true)
         };
-        if !was_scheduled {
-            let calls = Arc::clone(&self.calls);
-            let (peer, id) = self.target;
-            let waiter = self.waiter.clone();
-            self.calls.tasks.spawn(async move {
-                if let Some(append) = waiter.wait_until_deadline().await {
-                    calls.send_one_way(peer.node(), id, append);
-                }
-            });
+        if was_scheduled {
+            // The task that already waits will find the new message.
+            return;
         }
+
+        let calls = Arc::clone(&self.calls);
+        let node = self.peer.node();
+        let target = self.target;
+        let waiter = self.waiter.clone();
+        self.calls.tasks.spawn(async move {
+            if let Some(append) = waiter.wait_until_deadline().await {
+                calls.send_one_way(node, target, append);
+            }
+        });
     }
 }
 
 impl AppendWaiter {
     /// Returns the message after its deadline; `None` if an entry replaced it.
     async fn wait_until_deadline(&self) -> Option<AppendRequest> {
+        // A newer message may move the deadline while this task sleeps.
         loop {
             let deadline = {
                 let mut delayed = self.lock();
-                let deadline = delayed.next.as_ref().map(|(deadline, _)| *deadline);
-                let Some(deadline) = deadline.filter(|deadline| *deadline > Instant::now()) else {
-                    delayed.is_scheduled = false;
-                    return delayed.next.take().map(|(_, append)| append);
-                };
-                deadline
+                match &delayed.next {
+                    Some((deadline, _)) if *deadline > Instant::now() => *deadline,
+                    _ => {
+                        delayed.is_scheduled = false;
+                        return delayed.next.take().map(|(_, append)| append);
+                    }
+                }
             };
+
             sleep_until(deadline).await;
         }
     }

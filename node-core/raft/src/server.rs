@@ -1,4 +1,8 @@
 //! Responses to the requests of other members.
+//!
+//! Every Raft message that reaches this node enters through `RaftGroup::on_message`. It checks that
+//! the message is meant for this member and that the sender's role allows it (G9). Each request is
+//! then handled in its own task, so that a slow request does not hold up the next message.
 
 use std::sync::Arc;
 
@@ -36,6 +40,7 @@ impl RaftGroup {
                     self.calls.send_response(from, id, RaftResponse::WrongRecipient);
                     return;
                 }
+
                 if !self.accepts_request(from, to, &request) {
                     tracing::debug!(peer = ?from, "Raft request refused");
                     // The roles here may lag, so the sender tries again. A leader gets no response,
@@ -45,6 +50,7 @@ impl RaftGroup {
                     }
                     return;
                 }
+
                 let group = Arc::clone(self);
                 self.calls.tasks.spawn(async move {
                     let response = group.handle_request(from, request).await;
@@ -52,23 +58,28 @@ impl RaftGroup {
                 });
             }
             Some(RaftPacket::CommitNotice { group: group_id, to, append }) => {
-                if group_id == self.group_id()
-                    && to == self.id
-                    && self.may_lead(from, Some(append.vote))
-                {
-                    self.on_leader_message(from, append.vote);
-                    let raft = self.raft.clone();
-                    self.calls.tasks.spawn(async move {
-                        // A one-way message has no response. If the sender was deposed, the
-                        // response to its next request tells it the later term.
-                        drop(raft.append_entries(append).await);
-                    });
+                let is_for_this_member = group_id == self.group_id() && to == self.id;
+                if is_for_this_member && self.may_lead(from, Some(append.vote)) {
+                    self.on_commit_notice(from, append);
                 }
             }
             None => tracing::debug!(peer = ?from, "a Raft message cannot be read"),
         }
     }
 
+    /// Hands the commit index of a leader's one-way message to openraft.
+    fn on_commit_notice(&self, from: NodeId, append: AppendEntriesRequest<Types>) {
+        self.on_leader_message(from, append.vote);
+
+        let raft = self.raft.clone();
+        self.calls.tasks.spawn(async move {
+            // A one-way message has no response. If the sender was deposed, the response to its
+            // next request tells it the later term.
+            let _ = raft.append_entries(append).await;
+        });
+    }
+
+    /// Executes a request that has passed the checks of `on_message`.
     async fn handle_request(&self, from: NodeId, request: RaftRequest) -> RaftResponse {
         match request {
             RaftRequest::Append(rpc) => {
@@ -90,6 +101,7 @@ impl RaftGroup {
                 RaftResponse::Install(self.raft.install_snapshot(rpc).await)
             }
             RaftRequest::Identify => {
+                // In doubt, the group counts as founded, so that it is never founded twice (G1).
                 let founded = self.raft.is_initialized().await.unwrap_or(true);
                 RaftResponse::Identity { id: self.id, founded, last: self.log.last() }
             }
@@ -102,8 +114,13 @@ impl RaftGroup {
                 RaftResponse::ReadIndex(self.read_index(self.ack_timeout()).await)
             }
             RaftRequest::Leave => self.remove_leaving_voter(from).await,
-            RaftRequest::TimeoutNow if self.start_election().await => RaftResponse::ElectionStarted,
-            RaftRequest::TimeoutNow => RaftResponse::NotLeader,
+            RaftRequest::TimeoutNow => {
+                if self.start_election().await {
+                    RaftResponse::ElectionStarted
+                } else {
+                    RaftResponse::NotLeader
+                }
+            }
         }
     }
 
@@ -123,8 +140,11 @@ impl RaftGroup {
         rpc: AppendEntriesRequest<Types>,
     ) -> Result<AppendResponse, RaftError<RaftId>> {
         let response = self.raft.append_entries(rpc).await?;
-        let sync_result = self.disk.wait_for_appends().await;
-        sync_result.map_err(|error| Fatal::from(storage_error(ErrorSubject::Logs, &error)))?;
+        self.disk
+            .wait_for_appends()
+            .await
+            .map_err(|error| Fatal::from(storage_error(ErrorSubject::Logs, &error)))?;
+
         Ok(response)
     }
 
@@ -136,6 +156,7 @@ impl RaftGroup {
     ) -> Result<ApplyResponse, ProposeError> {
         self.authorise(from, &entry)?;
         self.check_reporter(&entry).await?;
+
         let metrics = self.raft.metrics().borrow().clone();
         self.check_quorum(&metrics)?;
         self.append_as_leader(entry, self.ack_timeout() * 2).await

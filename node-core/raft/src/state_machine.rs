@@ -1,4 +1,8 @@
 //! Cluster state as the state machine of openraft, and its snapshots.
+//!
+//! openraft applies committed entries here, and the rest of the node reads the resulting state or
+//! subscribes to its changes. Only snapshots are written to disk. After a restart, the state begins
+//! at the last snapshot and *replays* the log, so it is out of date for a while (G8).
 
 use std::{io::Cursor, sync::Arc};
 
@@ -25,7 +29,9 @@ use super::{
 pub(super) struct StateMachine {
     disk: LogDisk,
     machine: Arc<RwLock<MachineState>>,
+    /// Index of the last applied entry.
     applied: watch::Sender<u64>,
+    /// Number of applied proposals. One entry may contain several proposals.
     revision: watch::Sender<u64>,
     notifier: Arc<PartNotifier>,
     initial_end: LogEnd,
@@ -78,9 +84,17 @@ struct MachineState {
     applied: Option<LogId>,
     membership: Membership,
     snapshot: Option<(SnapshotMeta, Vec<u8>)>,
-    /// Raft id of this member and its last log entry at startup. Cleared once the state has applied
-    /// that entry, and has admitted that id.
-    replay: Option<(RaftId, Option<LogId>)>,
+    /// Point that the state must reach after a start; `None` once the state has reached it.
+    replay: Option<ReplayTarget>,
+}
+
+/// Condition for the end of the replay.
+#[derive(Debug)]
+struct ReplayTarget {
+    /// Raft id of this member, which the group must have admitted.
+    id: RaftId,
+    /// Last log entry at startup, which the state must have applied.
+    last_entry: Option<LogId>,
 }
 
 impl MachineState {
@@ -90,11 +104,36 @@ impl MachineState {
     /// of the log was overwritten. For a member with a new store, the replay ends with its
     /// admission, which follows all entries that its node applied with the earlier store.
     fn end_replay(&mut self) -> bool {
-        let Self { applied, membership, replay, .. } = self;
-        let is_complete = |(id, last): &mut (RaftId, Option<LogId>)| {
-            *applied >= *last && membership.membership().get_node(id).is_some()
-        };
-        replay.take_if(is_complete).is_some()
+        let Some(target) = &self.replay else { return false };
+
+        let is_admitted = self.membership.membership().get_node(&target.id).is_some();
+        let is_complete = is_admitted && self.applied >= target.last_entry;
+        if is_complete {
+            self.replay = None;
+        }
+
+        is_complete
+    }
+
+    /// Applies one entry, and adds the parts that it may have changed to `changed_parts`.
+    fn apply(&mut self, entry: LogEntry, changed_parts: &mut Vec<StatePart>) -> AppliedResults {
+        self.applied = Some(entry.log_id);
+
+        let mut results = Vec::new();
+        match entry.payload {
+            EntryPayload::Blank => {}
+            EntryPayload::Normal(ProposalBatch(proposals)) => {
+                for proposed in proposals.iter() {
+                    changed_parts.extend(proposed.proposal.affected_parts());
+                    results.push(self.state.apply(proposed.clone()));
+                }
+            }
+            EntryPayload::Membership(members) => {
+                self.membership = Membership::new(Some(entry.log_id), members);
+            }
+        }
+
+        AppliedResults(results)
     }
 }
 
@@ -108,29 +147,29 @@ impl StateMachine {
             machine.applied = meta.last_log_id;
             machine.membership = meta.last_membership.clone();
         }
-        machine.replay =
-            Some((loaded.id, loaded.entries.values().next_back().map(|entry| entry.log_id)));
+
+        let last_entry = loaded.entries.values().next_back().map(|entry| entry.log_id);
+        machine.replay = Some(ReplayTarget { id: loaded.id, last_entry });
         machine.end_replay();
+
+        // The revision at the end of the log includes the proposals that follow the snapshot.
         let index = machine.applied.map_or(0, |id| id.index);
         let revision = machine.state.revision();
-        let unapplied_counts =
-            loaded.entries.range(index + 1..).map(|(_, entry)| match &entry.payload {
-                EntryPayload::Normal(ProposalBatch(proposals)) => proposals.len() as u64,
-                EntryPayload::Blank | EntryPayload::Membership(_) => 0,
-            });
-        let initial_end = LogEnd {
-            index: loaded.last_index(),
-            revision: revision + unapplied_counts.sum::<u64>(),
-        };
-        let (applied, _) = watch::channel(index);
-        let (revision, _) = watch::channel(revision);
+        let mut initial_end = LogEnd { index: loaded.last_index(), revision };
+        for (_, entry) in loaded.entries.range(index + 1..) {
+            if let EntryPayload::Normal(ProposalBatch(proposals)) = &entry.payload {
+                initial_end.revision += proposals.len() as u64;
+            }
+        }
+
         let notifier = Arc::new(PartNotifier::default());
         notifier.changes.send_replace(machine.state.change_log().last());
+
         Ok(Self {
             disk,
             machine: Arc::new(RwLock::new(machine)),
-            applied,
-            revision,
+            applied: watch::Sender::new(index),
+            revision: watch::Sender::new(revision),
             notifier,
             initial_end,
         })
@@ -146,7 +185,8 @@ impl StateMachine {
         self.machine.read().replay.is_some()
     }
 
-    /// Wakes the subscribers of tasks and schedules, whose overlay has changed.
+    /// Wakes the subscribers of tasks and schedules after a change of the overlay: the copy of the
+    /// state in which the survivor of two nodes keeps running jobs without a majority.
     pub(super) fn notify_overlay(&self) {
         for subscribers in [&self.notifier.tasks, &self.notifier.schedules, &self.revision] {
             subscribers.send_modify(|_| {});
@@ -198,17 +238,17 @@ impl StateMachine {
 
     /// Notifies the subscribers of the whole state, and of the changed parts.
     fn notify(&self, changed_parts: &[StatePart]) {
-        let (index, revision, last_change) = {
-            let machine = self.machine.read();
-            let MachineState { state, applied, .. } = &*machine;
-            (applied.map_or(0, |id| id.index), state.revision(), state.change_log().last())
-        };
-        let update = |current: &mut u64, next: u64| std::mem::replace(current, next) != next;
+        let machine = self.machine.read();
+        let index = machine.applied.map_or(0, |id| id.index);
+        let revision = machine.state.revision();
+        let last_change = machine.state.change_log().last();
+        drop(machine);
+
         self.applied.send_replace(index);
-        self.revision.send_if_modified(|current| update(current, revision));
-        self.notifier.changes.send_if_modified(|current| update(current, last_change));
+        send_if_changed(&self.revision, revision);
+        send_if_changed(&self.notifier.changes, last_change);
         for part in changed_parts {
-            self.notifier.sender(*part).send_if_modified(|current| update(current, index));
+            send_if_changed(self.notifier.sender(*part), index);
         }
     }
 
@@ -218,11 +258,19 @@ impl StateMachine {
         let snapshot = (meta.clone(), bytes);
         let write_meta = LogWrite::Meta(LogDisk::SNAPSHOT, encode(subject(), &snapshot)?);
         let upto = meta.last_log_id.map_or(0, |id| id.index);
-        let result = self.disk.write_snapshot(upto, write_meta).await;
-        result.map_err(|error| storage_error(subject(), &error))?;
+        self.disk
+            .write_snapshot(upto, write_meta)
+            .await
+            .map_err(|error| storage_error(subject(), &error))?;
+
         self.machine.write().snapshot = Some(snapshot);
         Ok(())
     }
+}
+
+/// Publishes `value`, but wakes the subscribers only if it differs from the previous value.
+fn send_if_changed(sender: &watch::Sender<u64>, value: u64) {
+    sender.send_if_modified(|current| std::mem::replace(current, value) != value);
 }
 
 impl RaftStateMachine<Types> for StateMachine {
@@ -242,38 +290,34 @@ impl RaftStateMachine<Types> for StateMachine {
     {
         // The majority that committed these entries may include this node, whose sync may still be
         // pending. No entry is applied before it is durable here.
-        let sync_result = self.disk.wait_for_appends().await;
-        sync_result.map_err(|error| storage_error(ErrorSubject::Logs, &error))?;
+        self.disk
+            .wait_for_appends()
+            .await
+            .map_err(|error| storage_error(ErrorSubject::Logs, &error))?;
+
         let mut machine = self.machine.write();
         let old_clock = machine.state.clock();
         let mut results = Vec::new();
         let mut changed_parts = Vec::new();
         for entry in entries {
-            machine.applied = Some(entry.log_id);
-            results.push(AppliedResults(match entry.payload {
-                EntryPayload::Blank => Vec::new(),
-                EntryPayload::Normal(ProposalBatch(proposals)) => {
-                    changed_parts
-                        .extend(proposals.iter().flat_map(|entry| entry.proposal.affected_parts()));
-                    proposals.iter().map(|proposal| machine.state.apply(proposal.clone())).collect()
-                }
-                EntryPayload::Membership(members) => {
-                    machine.membership = Membership::new(Some(entry.log_id), members);
-                    Vec::new()
-                }
-            }));
+            results.push(machine.apply(entry, &mut changed_parts));
         }
+
         if machine.state.clock() > old_clock {
-            // Stewards have set their timers by the lagging clock.
+            // Subscribers set their timers by this node's estimate of the clock. If the estimate
+            // lagged, they must all wake up and set their timers again.
             if machine.idle.lags_behind(machine.state.clock() - old_clock) {
                 changed_parts.extend(StatePart::ALL);
             }
             machine.idle = IdleTime::begin();
         }
+
+        // No work starts during the replay (G8), so its end concerns every subscriber.
         if machine.end_replay() {
             changed_parts.extend(StatePart::ALL);
         }
         drop(machine);
+
         self.notify(&changed_parts);
         Ok(results)
     }
@@ -296,6 +340,7 @@ impl RaftStateMachine<Types> for StateMachine {
             StorageIOError::read_snapshot(Some(meta.signature()), openraft::AnyError::new(&error))
         })?;
         self.store_snapshot(meta.clone(), bytes).await?;
+
         {
             let mut machine = self.machine.write();
             machine.state = state;
@@ -304,6 +349,7 @@ impl RaftStateMachine<Types> for StateMachine {
             machine.membership = meta.last_membership.clone();
             machine.end_replay();
         }
+
         self.notify(&StatePart::ALL);
         Ok(())
     }
@@ -330,6 +376,7 @@ impl RaftSnapshotBuilder<Types> for StateMachine {
             };
             (meta, bytes)
         };
+
         self.store_snapshot(meta.clone(), bytes.clone()).await?;
         Ok(Snapshot { meta, snapshot: Box::new(Cursor::new(bytes)) })
     }

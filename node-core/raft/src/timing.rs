@@ -38,10 +38,12 @@ impl Peak {
     /// detector.
     const MAX: Duration = Duration::from_secs(4);
 
+    /// Returns the peak, decayed by the time since it was recorded.
     fn get(self) -> Duration {
-        self.0.map_or(Duration::ZERO, |(value, at)| {
-            value.mul_f64(0.5_f64.powf(at.elapsed().div_duration_f64(Self::HALF_LIFE)))
-        })
+        let Some((sample, recorded_at)) = self.0 else { return Duration::ZERO };
+
+        let half_lives = recorded_at.elapsed().div_duration_f64(Self::HALF_LIFE);
+        sample.mul_f64(0.5_f64.powf(half_lives))
     }
 
     fn record(&mut self, sample: Duration) {
@@ -111,12 +113,15 @@ impl Timing {
     pub(super) fn record_leader(&self, node: NodeId, vote: Vote) {
         let now = Instant::now();
         let max_pause = self.election_timeout();
+
         let mut measurements = self.0.lock();
-        if let Some((last_vote, last_message_at)) = measurements.leaders.insert(node, (vote, now))
-            && last_vote == vote
-            && now - last_message_at < SILENCE_TIMEOUT
-        {
-            measurements.pauses.record((now - last_message_at).min(max_pause));
+        let previous = measurements.leaders.insert(node, (vote, now));
+        let Some((last_vote, last_message_at)) = previous else { return };
+
+        // A gap between two terms, or while the node counted as down, is not a leader's pause.
+        let pause = now - last_message_at;
+        if last_vote == vote && pause < SILENCE_TIMEOUT {
+            measurements.pauses.record(pause.min(max_pause));
         }
     }
 

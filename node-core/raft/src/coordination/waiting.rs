@@ -1,4 +1,8 @@
 //! Waits for coordination: in a queue, at a barrier, or for a change.
+//!
+//! The cluster state never blocks: it only records that a request waits. The requesting node then
+//! watches its own copy of the state for the outcome. A request that is given up has to be
+//! withdrawn by another proposal, because other clients would otherwise keep waiting behind it.
 
 use std::time::Duration;
 
@@ -77,22 +81,24 @@ impl Primitives {
         let Acquire { lock, session, permits, lease, wait, key } = request;
         let deadline = Instant::now() + wait;
         let holder = self.holder(session);
-        let command = |wait| CoordinationCommand::Acquire {
+        let acquire_command = |may_queue| CoordinationCommand::Acquire {
             lock: lock.clone(),
             holder: holder.clone(),
             permits,
             lease,
-            wait,
+            wait: may_queue,
         };
+
+        let may_queue = !wait.is_zero();
         let response =
-            self.propose_with_timeout(command(!wait.is_zero()), key.clone(), wait).await?;
-        if let CoordinationResponse::Held { token } = response {
-            return Ok(token);
-        }
-        let CoordinationResponse::Queued { request_revision: queued_revision, .. } = response
-        else {
-            return Err(ProposeError::Unknown);
+            self.propose_with_timeout(acquire_command(may_queue), key.clone(), wait).await?;
+        let queued_revision = match response {
+            CoordinationResponse::Held { token } => return Ok(token),
+            CoordinationResponse::Queued { request_revision, .. } => request_revision,
+            _ => return Err(ProposeError::Unknown),
         };
+
+        // With `gone` set, a withdrawal also releases a lease that was granted in the meantime.
         let withdraw_request = |gone| CoordinationCommand::Withdraw {
             lock: lock.clone(),
             holder: holder.clone(),
@@ -100,12 +106,18 @@ impl Primitives {
             gone,
         };
         let guard = WithdrawOnDrop::new(self, withdraw_request(true));
-        let granted_token = |state: &Coordination| token_of(state.lock_state(&lock), &holder);
-        if let Some((token, _)) = self.wait_until(deadline, queued_revision, granted_token).await? {
+
+        let grant = self
+            .wait_until(deadline, queued_revision, |state| {
+                token_of(state.lock_state(&lock), &holder)
+            })
+            .await?;
+        if let Some((token, _)) = grant {
             guard.disarm();
             return Ok(token);
         }
-        // Without a committed withdrawal the lease may still be granted.
+
+        // The wait has timed out, but the lease may be granted until the withdrawal is committed.
         let Ok(withdrawal) = self.propose(withdraw_request(false), None).await else {
             return Err(ProposeError::Unknown);
         };
@@ -113,13 +125,12 @@ impl Primitives {
         if let CoordinationResponse::Held { token } = withdrawal {
             return Ok(token);
         }
-        // The wait has timed out. A last attempt without waiting either gets the lease, or fails
-        // with the name of the holder.
-        let response = self.propose(command(false), key).await?;
-        if let CoordinationResponse::Held { token } = response {
-            Ok(token)
-        } else {
-            Err(ProposeError::Unknown)
+
+        // A last attempt without waiting either gets the lease, or fails with the name of the
+        // holder.
+        match self.propose(acquire_command(false), key).await? {
+            CoordinationResponse::Held { token } => Ok(token),
+            _ => Err(ProposeError::Unknown),
         }
     }
 
@@ -135,12 +146,14 @@ impl Primitives {
         let Arrive { barrier, session, parties, wait, key } = request;
         let deadline = Instant::now() + wait;
         let party = self.holder(session);
+
         let command =
             CoordinationCommand::Arrive { barrier: barrier.clone(), party: party.clone(), parties };
         let response = self.propose_with_timeout(command, key, wait).await?;
         let CoordinationResponse::Arrived { generation, .. } = response else {
             return Err(ProposeError::Unknown);
         };
+
         let leave = |cause| CoordinationCommand::Leave {
             barrier: barrier.clone(),
             generation,
@@ -148,20 +161,26 @@ impl Primitives {
             cause,
         };
         let guard = WithdrawOnDrop::new(self, leave(BarrierBreak::Left));
-        let final_outcome = |state: &Coordination| {
-            let barrier = state.barrier(&barrier)?;
-            let is_over = barrier.generation != generation;
-            is_over.then(|| barrier.outcome(generation).cloned())
-        };
-        if let Some((outcome, _)) = self.wait_until(deadline, generation, &final_outcome).await? {
+
+        let ending = self
+            .wait_until(deadline, generation, |state| final_outcome(state, &barrier, generation))
+            .await?;
+        if let Some((outcome, _)) = ending {
             guard.disarm();
-            return outcome.map(|outcome| (generation, outcome)).ok_or(ProposeError::Unknown);
+            return Ok((generation, outcome?));
         }
+
         self.propose(leave(BarrierBreak::TimedOut), None).await?;
         guard.disarm();
+
         // The barrier broke by this timeout, or opened right before.
-        let (outcome, _) = self.read(Freshness::Linearizable, final_outcome).await?;
-        outcome.flatten().map(|outcome| (generation, outcome)).ok_or(ProposeError::Unknown)
+        let (outcome, _) = self
+            .read(Freshness::Linearizable, |state| final_outcome(state, &barrier, generation))
+            .await?;
+        match outcome {
+            Some(outcome) => Ok((generation, outcome?)),
+            None => Err(ProposeError::Unknown),
+        }
     }
 
     /// Waits until the lease of `lock` has a token other than `known_token`; returns the leases and
@@ -176,24 +195,26 @@ impl Primitives {
         known_token: Option<u64>,
         wait: Duration,
     ) -> Result<(Option<LockState>, u64), ProposeError> {
-        let changed_state = |state: &Coordination| {
-            let lock_state = state.lock_state(lock);
-            let token = lock_state
-                .and_then(|lock_state| lock_state.leases.first())
-                .map(|lease| lease.token);
-            (token != known_token).then(|| lock_state.cloned())
-        };
-        match self
-            .wait_until(Instant::now() + wait, known_token.unwrap_or(0), changed_state)
-            .await?
-        {
+        let deadline = Instant::now() + wait;
+        let change = self
+            .wait_until(deadline, known_token.unwrap_or(0), |state| {
+                let lock_state = state.lock_state(lock);
+                let token = lock_state
+                    .and_then(|lock_state| lock_state.leases.first())
+                    .map(|lease| lease.token);
+                if token == known_token { None } else { Some(lock_state.cloned()) }
+            })
+            .await?;
+
+        match change {
             Some(result) => Ok(result),
             None => self.lock_state(lock, Freshness::Stale).await,
         }
     }
 
-    /// Waits for writes of a variable after version `known_version`, zero for none; returns `None` after
-    /// `wait`. Without the variable, waits until it is created again.
+    /// Waits for writes of a variable after `known_version`, which is zero if the caller knows no
+    /// version; returns `None` after `wait`. If the variable does not exist, waits for its
+    /// creation.
     ///
     /// # Errors
     ///
@@ -204,17 +225,21 @@ impl Primitives {
         known_version: u64,
         wait: Duration,
     ) -> Result<Option<VariableWrites>, ProposeError> {
-        let new_writes = |state: &Coordination| {
-            let (writes, is_complete) = state.variable(variable)?.writes_since(known_version);
-            let writes: Vec<VariableWrite> = writes.into_iter().cloned().collect();
-            (!writes.is_empty()).then_some((writes, is_complete))
-        };
-        let result = self.wait_until(Instant::now() + wait, known_version, new_writes).await?;
-        Ok(result.map(|((writes, is_complete), index)| VariableWrites {
-            writes,
-            is_complete,
-            index,
-        }))
+        let deadline = Instant::now() + wait;
+        let change = self
+            .wait_until(deadline, known_version, |state| {
+                let (writes, is_complete) = state.variable(variable)?.writes_since(known_version);
+                if writes.is_empty() {
+                    return None;
+                }
+
+                let writes: Vec<VariableWrite> = writes.into_iter().cloned().collect();
+                Some((writes, is_complete))
+            })
+            .await?;
+
+        let Some(((writes, is_complete), index)) = change else { return Ok(None) };
+        Ok(Some(VariableWrites { writes, is_complete, index }))
     }
 
     /// Evaluates `probe` after each applied entry until it returns a value, and returns that value
@@ -232,20 +257,27 @@ impl Primitives {
         let mut revision = group.revision();
         let check = || {
             let (value, read_revision) = group.read_local(|state| probe(state.coordination()));
-            value.filter(|_| read_revision >= since).map(|value| (value, read_revision))
+            if read_revision < since {
+                return None;
+            }
+            Some((value?, read_revision))
         };
+
         loop {
             // Marked before the check, so that no change between check and wait is missed.
             revision.mark_unchanged();
             if let Some(value) = check() {
                 return Ok(Some(value));
             }
+
             if !matches!(timeout_at(deadline, revision.changed()).await, Ok(Ok(()))) {
                 return Ok(None);
             }
+            // Checking before the pause answers at once if this entry is the awaited one.
             if let Some(value) = check() {
                 return Ok(Some(value));
             }
+
             tokio::time::sleep_until(deadline.min(Instant::now() + MIN_CHECK_INTERVAL)).await;
         }
     }
@@ -254,6 +286,7 @@ impl Primitives {
 /// Withdraws a waiting request when its future is dropped.
 struct WithdrawOnDrop<'a> {
     primitives: &'a Primitives,
+    /// Withdrawal to propose; `None` once disarmed.
     command: Option<CoordinationCommand>,
 }
 
@@ -267,7 +300,7 @@ impl<'a> WithdrawOnDrop<'a> {
         Self { primitives, command: Some(command) }
     }
 
-    /// Disarms the withdrawal.
+    /// Cancels the withdrawal, because the request no longer waits.
     fn disarm(mut self) {
         self.command = None;
     }
@@ -275,20 +308,36 @@ impl<'a> WithdrawOnDrop<'a> {
 
 impl Drop for WithdrawOnDrop<'_> {
     fn drop(&mut self) {
-        if let Some(command) = self.command.take() {
-            let primitives = self.primitives.clone();
-            self.primitives.consensus.tasks.spawn(async move {
-                let deadline = Instant::now() + Self::WITHDRAW_TIMEOUT;
-                while let Err(error) = primitives.propose(command.clone(), None).await {
-                    tracing::debug!(%error, "cannot withdraw an abandoned wait");
-                    if matches!(error, ProposeError::Refused(_)) || Instant::now() > deadline {
-                        break;
-                    }
-                    tokio::time::sleep(Self::RETRY_PAUSE).await;
+        let Some(command) = self.command.take() else { return };
+
+        // `drop` cannot await, so a background task proposes the withdrawal.
+        let primitives = self.primitives.clone();
+        self.primitives.consensus.tasks.spawn(async move {
+            let deadline = Instant::now() + Self::WITHDRAW_TIMEOUT;
+            while let Err(error) = primitives.propose(command.clone(), None).await {
+                tracing::debug!(%error, "cannot withdraw an abandoned wait");
+                if matches!(error, ProposeError::Refused(_)) || Instant::now() > deadline {
+                    break;
                 }
-            });
-        }
+                tokio::time::sleep(Self::RETRY_PAUSE).await;
+            }
+        });
     }
+}
+
+/// Returns the outcome of a generation of a barrier; `None` while the generation lasts, or if the
+/// barrier is unknown. The result is an error if the outcome is no longer retained.
+fn final_outcome(
+    state: &Coordination,
+    name: &Name,
+    generation: u64,
+) -> Option<Result<BarrierOutcome, ProposeError>> {
+    let barrier = state.barrier(name)?;
+    if barrier.generation == generation {
+        return None;
+    }
+
+    Some(barrier.outcome(generation).cloned().ok_or(ProposeError::Unknown))
 }
 
 /// Returns the fencing token of `holder`, if any.

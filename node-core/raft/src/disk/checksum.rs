@@ -6,23 +6,30 @@
 use std::collections::BTreeMap;
 
 /// Checksum of a store: the wrapping sum of the hashes of its entries and metadata values.
+///
+/// A sum can be updated without reading the store: a change subtracts the old hash, and adds the
+/// new hash.
 #[derive(Clone, Debug, Default)]
 pub(super) struct StoreChecksum {
     total: u64,
+    /// Hash of each entry, by index.
     entries: BTreeMap<u64, u64>,
+    /// Hash of each metadata value, by key.
     meta: BTreeMap<Box<[u8]>, u64>,
 }
 
 impl StoreChecksum {
     /// Records an entry that was written, or removed if `bytes` is `None`.
     pub(super) fn record_entry(&mut self, index: u64, bytes: Option<&[u8]>) {
-        let old_hash = match bytes.map(|bytes| hash(&index.to_be_bytes(), bytes)) {
-            Some(hash) => {
+        let old_hash = match bytes {
+            Some(bytes) => {
+                let hash = hash(&index.to_be_bytes(), bytes);
                 self.total = self.total.wrapping_add(hash);
                 self.entries.insert(index, hash)
             }
             None => self.entries.remove(&index),
         };
+
         self.total = self.total.wrapping_sub(old_hash.unwrap_or(0));
     }
 
@@ -42,6 +49,7 @@ impl StoreChecksum {
 fn hash(key: &[u8], bytes: &[u8]) -> u64 {
     let mut hasher = blake3::Hasher::new();
     hasher.update(&(key.len() as u64).to_be_bytes()).update(key).update(bytes);
+
     let mut hash = [0; 8];
     hasher.finalize_xof().fill(&mut hash);
     u64::from_be_bytes(hash)

@@ -1,4 +1,7 @@
 //! Tracks the durable part of the log, and wakes its waiters.
+//!
+//! An append returns before its entries are on disk. The writing task records each commit here, so
+//! that callers can wait until an entry is durable, or learn that the store has failed.
 
 use std::{io, pin::pin};
 
@@ -42,8 +45,11 @@ impl DurableLog {
     /// Records a durable batch.
     pub(super) fn record_batch(&self, batch: &[LogJob]) {
         let mut end = self.end.lock();
-        batch.iter().for_each(|job| end.record_job(job));
+        for job in batch {
+            end.record_job(job);
+        }
         drop(end);
+
         self.changed.notify_waiters();
     }
 
@@ -59,8 +65,10 @@ impl DurableLog {
         is_reached: impl Fn(&DurableEnd) -> bool,
     ) -> io::Result<()> {
         loop {
+            // Registering before the check ensures that no commit in between is missed.
             let mut changed = pin!(self.changed.notified());
             changed.as_mut().enable();
+
             {
                 let end = self.end.lock();
                 if is_reached(&end) {
@@ -68,6 +76,7 @@ impl DurableLog {
                 }
                 end.check()?;
             }
+
             changed.await;
         }
     }
@@ -75,12 +84,18 @@ impl DurableLog {
 
 impl DurableEnd {
     fn check(&self) -> io::Result<()> {
-        self.fault.as_ref().map_or(Ok(()), |reason| Err(io::Error::other(reason.clone())))
+        match &self.fault {
+            Some(reason) => Err(io::Error::other(reason.clone())),
+            None => Ok(()),
+        }
     }
 
     fn record_job(&mut self, job: &LogJob) {
         // Only appends have no reply channel.
-        self.appended += u64::from(job.reply.is_none());
+        if job.reply.is_none() {
+            self.appended += 1;
+        }
+
         for write in &job.writes {
             match write {
                 LogWrite::Entry(index, _) => self.upto = *index,

@@ -1,7 +1,7 @@
 //! Header file beside a store: the store's Raft id, and a lower bound of its number of commits.
 //!
-//! Without the header, an emptied store would look new, and a truncated journal would look like
-//! that of a process that ended earlier. The header is written some seconds after a commit, so only
+//! Without the header, an emptied store would look new, and a truncated journal would look as if
+//! the process had simply ended earlier. The header is written some seconds after a commit, so only
 //! the loss of the commits of those seconds can go unnoticed.
 
 use std::{
@@ -35,8 +35,13 @@ pub(super) struct StoreHeader {
 #[derive(Debug)]
 pub(super) struct OpenStoreHeader {
     path: PathBuf,
-    /// Time and content of the next write.
-    next_write: Option<(Instant, StoreHeader)>,
+    next_write: Option<ScheduledWrite>,
+}
+
+#[derive(Clone, Copy, Debug)]
+struct ScheduledWrite {
+    due_at: Instant,
+    header: StoreHeader,
 }
 
 impl OpenStoreHeader {
@@ -51,7 +56,9 @@ impl OpenStoreHeader {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             bytes => bytes?,
         };
-        let mut numbers = bytes.as_chunks().0.iter().map(|number| u64::from_be_bytes(*number));
+
+        let (chunks, _rest) = bytes.as_chunks::<8>();
+        let mut numbers = chunks.iter().copied().map(u64::from_be_bytes);
         let id = numbers.next().unwrap_or(0);
         let commits = numbers.next().unwrap_or(0);
         Ok(Some(StoreHeader { id, commits }))
@@ -64,14 +71,19 @@ impl OpenStoreHeader {
 
     /// Schedules a write of the header after a durable commit.
     pub(super) fn schedule_write(&mut self, header: StoreHeader) {
-        let at = self.next_write.map_or_else(|| Instant::now() + WRITE_DELAY, |(at, _)| at);
-        self.next_write = Some((at, header));
+        // A scheduled write keeps its time, because steady commits would otherwise put it off
+        // forever.
+        let due_at = match self.next_write {
+            Some(scheduled) => scheduled.due_at,
+            None => Instant::now() + WRITE_DELAY,
+        };
+        self.next_write = Some(ScheduledWrite { due_at, header });
     }
 
     /// Waits until the scheduled write is due.
     pub(super) async fn wait_until_due(&self) {
         match self.next_write {
-            Some((at, _)) => sleep_until(at).await,
+            Some(scheduled) => sleep_until(scheduled.due_at).await,
             None => pending().await,
         }
     }
@@ -79,7 +91,8 @@ impl OpenStoreHeader {
     /// Performs the scheduled write, if any. A failure is only logged: the next commit schedules
     /// another write, and the store itself reports faults of the disk.
     pub(super) async fn flush(&mut self) {
-        let Some((_, header)) = self.next_write.take() else { return };
+        let Some(ScheduledWrite { header, .. }) = self.next_write.take() else { return };
+
         let path = self.path.clone();
         let result = spawn_blocking(move || write(&path, header)).await;
         if let Err(error) = result.map_err(io::Error::other).flatten() {
@@ -88,8 +101,9 @@ impl OpenStoreHeader {
     }
 }
 
-fn write(path: &Path, StoreHeader { id, commits }: StoreHeader) -> io::Result<()> {
-    volume::replace(path, [id, commits].map(u64::to_be_bytes).as_flattened())
+fn write(path: &Path, header: StoreHeader) -> io::Result<()> {
+    let numbers = [header.id.to_be_bytes(), header.commits.to_be_bytes()];
+    volume::replace(path, numbers.as_flattened())
 }
 
 /// Path of a store's header file.

@@ -16,8 +16,15 @@ pub(super) struct LogPurge(Mutex<Purge>);
 struct Purge {
     /// Last entry that the snapshot on disk covers.
     snapshot_index: u64,
-    /// Deferred purge: the index that a snapshot must cover first, and the writes of the purge.
-    pending: Option<(u64, Vec<LogWrite>)>,
+    pending: Option<DeferredPurge>,
+}
+
+/// Purge that waits for a snapshot.
+#[derive(Debug)]
+struct DeferredPurge {
+    /// Index that the snapshot must cover.
+    upto: u64,
+    writes: Vec<LogWrite>,
 }
 
 impl LogPurge {
@@ -38,10 +45,11 @@ impl LogDisk {
         {
             let mut purge = self.purge.lock();
             if upto > purge.snapshot_index {
-                purge.pending = Some((upto, writes));
+                purge.pending = Some(DeferredPurge { upto, writes });
                 return Ok(());
             }
         }
+
         self.write_durable(writes).await
     }
 
@@ -53,13 +61,17 @@ impl LogDisk {
         snapshot: LogWrite,
     ) -> std::io::Result<()> {
         self.write_durable(vec![snapshot]).await?;
+
         let deferred_purge = {
             let mut purge = self.purge.lock();
             purge.snapshot_index = purge.snapshot_index.max(upto);
             let snapshot_index = purge.snapshot_index;
-            purge.pending.take_if(|(upto, _)| *upto <= snapshot_index)
+            purge.pending.take_if(|pending| pending.upto <= snapshot_index)
         };
-        let Some((_, writes)) = deferred_purge else { return Ok(()) };
-        self.write_durable(writes).await
+
+        match deferred_purge {
+            Some(purge) => self.write_durable(purge.writes).await,
+            None => Ok(()),
+        }
     }
 }

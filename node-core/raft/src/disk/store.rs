@@ -1,7 +1,10 @@
-//! Store in fjall, whose journal needs one synced append per commit.
+//! Raft store in fjall, an embedded key-value store that needs one synced append per commit.
 //!
 //! SQLite, which stores all queried data, takes twice as long per commit, and every write waits for
 //! the commits of a majority: `docs/decisions/0016-raft-log-in-fjall.md`.
+//!
+//! Raft is only safe if a member never forgets a vote or an acknowledged entry. Opening a store
+//! therefore checks fjall's journal, a checksum of the whole content, and a separate header file.
 
 use std::{
     collections::BTreeMap,
@@ -59,8 +62,17 @@ pub(super) struct RaftStore {
 #[derive(Clone)]
 struct RaftTables {
     database: Database,
+    /// Entries by their big-endian index.
     log: Keyspace,
+    /// Vote, snapshot and other single values, under the keys that `LogDisk` defines.
     meta: Keyspace,
+}
+
+/// Store that was just opened, with its content and the format in which it was found.
+struct OpenedStore {
+    store: RaftStore,
+    loaded: LoadedLog,
+    format: u32,
 }
 
 /// Opens or creates the store in the folder `path`, and reads it.
@@ -68,6 +80,7 @@ pub(super) async fn open(path: &Path) -> Result<(RaftStore, LoadedLog), Consensu
     open_as(path, FORMATS).await
 }
 
+/// Opens a store in one of `formats`, and retries for a while if the store is still locked.
 async fn open_as(
     path: &Path,
     formats: RangeInclusive<u32>,
@@ -76,12 +89,13 @@ async fn open_as(
     loop {
         let folder = path.to_owned();
         let formats = formats.clone();
-        let result = tokio::task::spawn_blocking(move || RaftStore::open(&folder, &formats)).await;
+        let joined = tokio::task::spawn_blocking(move || RaftStore::open(&folder, &formats)).await;
         // fjall may panic on a corrupt store.
-        let result = result.map_err(|error| match error.try_into_panic() {
+        let result = joined.map_err(|error| match error.try_into_panic() {
             Ok(_) => ConsensusError::ReadPanicked { path: path.to_owned() },
             Err(error) => ConsensusError::Thread(error.into()),
         })?;
+
         match result {
             Err(ConsensusError::Disk { source: fjall::Error::Locked, .. })
                 if attempts < OPEN_ATTEMPTS =>
@@ -100,46 +114,52 @@ impl RaftStore {
         path: &Path,
         formats: &RangeInclusive<u32>,
     ) -> Result<(Self, LoadedLog), ConsensusError> {
-        let (store, loaded, stored_format) = Self::open_unchanged(path, formats)?;
-        if stored_format == *formats.end() {
+        let latest_format = *formats.end();
+        let OpenedStore { store, loaded, format } = Self::open_unchanged(path, formats)?;
+        if format == latest_format {
             return Ok((store, loaded));
         }
+
+        // The store is closed, so that its files do not change while they are copied.
         drop(store);
-        back_up(path, &backup_path(path, stored_format))
-            .map_err(fjall::Error::Io)
-            .map_err(disk_error(path))?;
-        let (mut store, loaded, _) = Self::open_unchanged(path, formats)?;
-        store.set_format(*formats.end()).map_err(disk_error(path))?;
+        back_up(path, &backup_path(path, format)).map_err(io_error(path))?;
+
+        let OpenedStore { mut store, loaded, .. } = Self::open_unchanged(path, formats)?;
+        store.set_format(latest_format).map_err(disk_error(path))?;
+        tracing::info!(from = format, to = latest_format, "upgraded the format of the Raft store");
         Ok((store, loaded))
     }
 
-    /// Opens and reads the store without upgrading its format; returns that format as well.
+    /// Opens and reads the store without upgrading its format.
     fn open_unchanged(
         path: &Path,
         formats: &RangeInclusive<u32>,
-    ) -> Result<(Self, LoadedLog, u32), ConsensusError> {
-        // Checked first: opening the store discards its unreadable part.
-        let is_torn =
-            journal::is_damaged(path).map_err(fjall::Error::Io).map_err(disk_error(path))?;
-        if is_torn {
+    ) -> Result<OpenedStore, ConsensusError> {
+        // The journal is checked first, because opening the store discards its unreadable part.
+        if journal::is_damaged(path).map_err(io_error(path))? {
             return Err(ConsensusError::Torn { path: path.to_owned() });
         }
+
         // A store that was quarantined, or removed by a user, is created again.
         if !path.exists() && header_path(path).exists() {
-            fs::remove_file(header_path(path))
-                .map_err(fjall::Error::Io)
-                .map_err(disk_error(path))?;
+            fs::remove_file(header_path(path)).map_err(io_error(path))?;
         }
-        let tables = RaftTables::open(path).map_err(disk_error(path))?;
-        let sum = StoreChecksum::default();
-        let header_file = OpenStoreHeader::for_store(path);
-        let slow_disk_until = Instant::now();
-        let mut store = Self { tables, id: 0, sum, commits: 0, header_file, slow_disk_until };
-        let stored_format = store.read_format(path, formats)?;
+
+        let mut store = Self {
+            tables: RaftTables::open(path).map_err(disk_error(path))?,
+            id: 0,
+            sum: StoreChecksum::default(),
+            commits: 0,
+            header_file: OpenStoreHeader::for_store(path),
+            slow_disk_until: Instant::now(),
+        };
+
+        let format = store.read_format(path, formats)?;
         let loaded = store.load(path)?;
-        Ok((store, loaded, stored_format))
+        Ok(OpenedStore { store, loaded, format })
     }
 
+    /// Reads and verifies the content, and sets the id, the checksum and the number of commits.
     fn load(&mut self, path: &Path) -> Result<LoadedLog, ConsensusError> {
         let mut entries = BTreeMap::new();
         for row in self.tables.log.iter() {
@@ -148,16 +168,19 @@ impl RaftStore {
             self.sum.record_entry(entry.log_id.index, Some(&bytes));
             entries.insert(entry.log_id.index, entry);
         }
+
         let is_contiguous =
             entries.keys().zip(entries.keys().skip(1)).all(|(index, next)| index + 1 == *next);
         if !is_contiguous {
             return Err(ConsensusError::Gap { path: path.to_owned() });
         }
+
         let header = self.read_header(path)?;
         self.verify_checksum(path)?;
         if self.commits < header.commits {
             return Err(ConsensusError::CutOff { path: path.to_owned() });
         }
+
         Ok(LoadedLog {
             id: header.id,
             vote: self.read_meta(path, "the vote", LogDisk::VOTE)?,
@@ -175,16 +198,20 @@ impl RaftStore {
                 self.sum.record_meta(&key, &bytes);
             }
         }
+
         let Some(bytes) = self.tables.meta.get(LogDisk::SUM).map_err(disk_error(path))? else {
+            // A new store has no checksum yet.
             return self
                 .write_meta(LogDisk::SUM, &self.checksum_and_commits())
                 .map_err(disk_error(path));
         };
+
         // Older stores have only a checksum.
         let (sum, commits) = wire::take::<u64>(&bytes).map_err(|source| {
             ConsensusError::Damaged { path: path.to_owned(), what: "the sum", source }
         })?;
         self.commits = wire::from_bytes(commits).unwrap_or(0);
+
         if sum == self.sum.total() {
             Ok(())
         } else {
@@ -200,10 +227,11 @@ impl RaftStore {
     /// Returns the Raft id, which is drawn at random for a new store, and the lower bound of the
     /// number of commits. Writes the header file if it is missing or belongs to another store.
     fn read_header(&mut self, path: &Path) -> Result<StoreHeader, ConsensusError> {
-        let to_disk_error = |error| disk_error(path)(fjall::Error::Io(error));
-        let header = self.header_file.read().map_err(to_disk_error)?;
+        let header = self.header_file.read().map_err(io_error(path))?;
+
         self.id = match self.read_meta(path, "the number", LogDisk::ID)? {
             Some(id) => id,
+            // The header is written after the id, so this store once had an id.
             None if header.is_some() => {
                 return Err(ConsensusError::Emptied { path: path.to_owned() });
             }
@@ -213,14 +241,16 @@ impl RaftStore {
                 id
             }
         };
-        match header {
-            Some(header) if header.id == self.id => Ok(header),
-            Some(_) | None => {
-                let header = StoreHeader { id: self.id, commits: 0 };
-                self.header_file.write(header).map_err(to_disk_error)?;
-                Ok(header)
-            }
+
+        if let Some(header) = header
+            && header.id == self.id
+        {
+            return Ok(header);
         }
+
+        let new_header = StoreHeader { id: self.id, commits: 0 };
+        self.header_file.write(new_header).map_err(io_error(path))?;
+        Ok(new_header)
     }
 
     /// Returns the format of the store, or fails if this version cannot read it. A new store gets
@@ -237,11 +267,12 @@ impl RaftStore {
                 self.write_meta(LogDisk::FORMAT, &latest_format).map_err(disk_error(path))?;
                 Ok(latest_format)
             }
-            stored_format => {
-                let path = path.to_owned();
-                let stored_format = stored_format.unwrap_or(1);
-                Err(ConsensusError::Format { path, found: stored_format, known: latest_format })
-            }
+            stored_format => Err(ConsensusError::Format {
+                path: path.to_owned(),
+                // A store with content but without a format counts as the first format.
+                found: stored_format.unwrap_or(1),
+                known: latest_format,
+            }),
         }
     }
 
@@ -249,21 +280,26 @@ impl RaftStore {
     fn set_format(&mut self, format: u32) -> fjall::Result<()> {
         let bytes = wire::to_bytes(&format).map_err(io::Error::other)?;
         let writes = vec![LogWrite::Meta(LogDisk::FORMAT, bytes)];
-        let changes =
-            self.merge_writes(&[LogJob { writes, is_from_leader: false, reply: None }])?;
+        let job = LogJob { writes, is_from_leader: false, reply: None };
+
+        let changes = self.merge_writes(&[job])?;
         self.tables.commit(changes)
     }
 
+    /// Reads the metadata value under `key`; `what` names the value in errors.
     fn read_meta<T: DeserializeOwned>(
         &self,
         path: &Path,
         what: &'static str,
         key: &str,
     ) -> Result<Option<T>, ConsensusError> {
-        let bytes = self.tables.meta.get(key).map_err(disk_error(path))?;
-        bytes.map(|bytes| decode(path, what, &bytes)).transpose()
+        match self.tables.meta.get(key).map_err(disk_error(path))? {
+            Some(bytes) => Ok(Some(decode(path, what, &bytes)?)),
+            None => Ok(None),
+        }
     }
 
+    /// Writes a metadata value durably while the store opens, without updating the checksum.
     fn write_meta(&self, key: &str, value: &impl serde::Serialize) -> fjall::Result<()> {
         let bytes = wire::to_bytes(value).map_err(io::Error::other)?;
         self.tables.meta.insert(key, bytes)?;
@@ -288,12 +324,14 @@ impl RaftStore {
                 }
             }
         }
+
         for (index, bytes) in &changes.log {
             self.sum.record_entry(*index, bytes.as_deref());
         }
         for (key, bytes) in &changes.meta {
             self.sum.record_meta(key.as_bytes(), bytes);
         }
+
         self.commits += 1;
         let sum_bytes = wire::to_bytes(&self.checksum_and_commits()).map_err(io::Error::other)?;
         changes.meta.insert(LogDisk::SUM, sum_bytes);
@@ -302,14 +340,16 @@ impl RaftStore {
 
     /// Marks the entries `first..=last` as removed, both those in `log` and those on disk.
     fn remove_entries(&self, first: u64, last: u64, log: &mut RaftLogTable) -> fjall::Result<()> {
-        for value in log.range_mut(first..=last).map(|(_, value)| value) {
+        for (_, value) in log.range_mut(first..=last) {
             *value = None;
         }
+
         for row in self.tables.log.range(first.to_be_bytes()..=last.to_be_bytes()) {
             let key = row.key()?;
             let index = <[u8; 8]>::try_from(&*key).map_err(io::Error::other)?;
             log.insert(u64::from_be_bytes(index), None);
         }
+
         Ok(())
     }
 }
@@ -321,6 +361,7 @@ impl RaftTables {
             .cache_size(CACHE_BYTES)
             .max_journaling_size(MAX_JOURNAL_BYTES)
             .open()?;
+
         let options = || KeyspaceCreateOptions::default().max_memtable_size(MEMTABLE_BYTES);
         let log = database.keyspace("log", options)?;
         let meta = database.keyspace("facts", options)?;
@@ -335,37 +376,44 @@ impl RaftTables {
                 None => writes.remove(&self.log, index.to_be_bytes()),
             }
         }
+
         for (key, bytes) in changes.meta {
             writes.insert(&self.meta, key, bytes);
         }
+
         writes.commit()
     }
 }
 
 impl CommitTarget for RaftStore {
     /// Commits a short batch of a follower on the current thread, since waking another thread would
-    /// take as long. All other batches would block the runtime for too long: those of a leader,
-    /// those as large as a snapshot, and any on a disk that recently stalled.
+    /// take as long. A batch moves to a blocking thread if it would block the runtime for too long:
+    /// if it comes from a leader, is as large as a snapshot, or the disk has recently stalled.
     async fn commit(&mut self, batch: &[LogJob]) -> io::Result<()> {
         let changes = self.merge_writes(batch).map_err(io::Error::other)?;
+
         let is_large = changes.meta.values().map(Vec::len).sum::<usize>() > LARGE_COMMIT_BYTES;
         let started_at = Instant::now();
         let is_from_leader = batch.iter().any(|job| job.is_from_leader);
-        let result = if is_from_leader || is_large || started_at < self.slow_disk_until {
+        let is_disk_slow = started_at < self.slow_disk_until;
+
+        let result = if is_from_leader || is_large || is_disk_slow {
             let tables = self.tables.clone();
             let result = tokio::task::spawn_blocking(move || tables.commit(changes)).await;
             result.map_err(io::Error::other)?
         } else {
             self.tables.commit(changes)
         };
+
+        // A large commit is slow on any disk, so it is no sign of a stall.
         if !is_large {
-            self.slow_disk_until =
-                self.slow_disk_until.max(Instant::now() + stall_penalty(started_at.elapsed()));
+            let penalty = stall_penalty(started_at.elapsed());
+            self.slow_disk_until = self.slow_disk_until.max(Instant::now() + penalty);
         }
-        if result.is_ok() {
-            self.header_file.schedule_write(StoreHeader { id: self.id, commits: self.commits });
-        }
-        result.map_err(io::Error::other)
+
+        result.map_err(io::Error::other)?;
+        self.header_file.schedule_write(StoreHeader { id: self.id, commits: self.commits });
+        Ok(())
     }
 
     async fn wait_for_header_due(&self) {
@@ -397,6 +445,7 @@ fn back_up(path: &Path, copy: &Path) -> io::Result<()> {
         covey_os::folder::remove(&partial)?;
     }
     copy_folder(path, &partial)?;
+
     if copy.exists() {
         covey_os::folder::remove(copy)?;
     }
@@ -405,15 +454,17 @@ fn back_up(path: &Path, copy: &Path) -> io::Result<()> {
 
 fn copy_folder(from: &Path, to: &Path) -> io::Result<()> {
     fs::create_dir(to)?;
+
     for entry in fs::read_dir(from)? {
         let entry = entry?;
-        let to = to.join(entry.file_name());
+        let target = to.join(entry.file_name());
         if entry.file_type()?.is_dir() {
-            copy_folder(&entry.path(), &to)?;
+            copy_folder(&entry.path(), &target)?;
         } else {
-            fs::copy(entry.path(), to)?;
+            fs::copy(entry.path(), target)?;
         }
     }
+
     Ok(())
 }
 
@@ -431,6 +482,12 @@ struct StoreChanges {
 fn disk_error(path: &Path) -> impl FnOnce(fjall::Error) -> ConsensusError {
     let path: PathBuf = path.to_owned();
     move |source| ConsensusError::Disk { path, source }
+}
+
+/// Returns a function that wraps an error of the operating system for the store at `path`.
+fn io_error(path: &Path) -> impl FnOnce(io::Error) -> ConsensusError {
+    let path = path.to_owned();
+    move |error| ConsensusError::Disk { path, source: fjall::Error::Io(error) }
 }
 
 fn decode<T: DeserializeOwned>(

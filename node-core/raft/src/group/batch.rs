@@ -32,10 +32,23 @@ const MAX_PROPOSAL_BYTES: usize = 512 * 1024;
 
 type WriteResult = Result<ApplyResponse, ProposeError>;
 
+/// Proposal that waits for its batch, and the channel for its outcome.
+struct QueuedProposal {
+    entry: ProposalEntry,
+    reply: oneshot::Sender<WriteResult>,
+}
+
+/// Proposals of one log entry, and their reply channels in the same order.
+#[derive(Default)]
+struct PendingBatch {
+    entries: Vec<ProposalEntry>,
+    replies: Vec<oneshot::Sender<WriteResult>>,
+}
+
 /// Submits proposals to the local leader in batches, until dropped.
 #[derive(Debug)]
 pub(crate) struct ProposalBatcher {
-    queue: mpsc::Sender<(ProposalEntry, oneshot::Sender<WriteResult>)>,
+    queue: mpsc::Sender<QueuedProposal>,
 }
 
 impl ProposalBatcher {
@@ -55,10 +68,11 @@ impl ProposalBatcher {
 
     /// Returns the outcome of a proposal. A proposal whose future is dropped may still be applied.
     pub(crate) async fn write(&self, entry: ProposalEntry) -> WriteResult {
-        let (sender, receiver) = oneshot::channel();
-        if self.queue.send((entry, sender)).await.is_err() {
+        let (reply, receiver) = oneshot::channel();
+        if self.queue.send(QueuedProposal { entry, reply }).await.is_err() {
             return Err(ProposeError::NoLeader);
         }
+
         receiver.await.unwrap_or(Err(ProposeError::Unknown))
     }
 }
@@ -68,48 +82,66 @@ async fn write_all(
     raft: Raft,
     calls: Arc<RaftCalls>,
     mut learner_acks: LearnerAcks,
-    mut proposals: mpsc::Receiver<(ProposalEntry, oneshot::Sender<WriteResult>)>,
+    mut proposals: mpsc::Receiver<QueuedProposal>,
 ) {
-    while let Some((entry, reply)) = proposals.recv().await {
-        let mut entries = Vec::new();
-        let mut replies = Vec::new();
-        let mut bytes = 0;
-        let mut next = Some((entry, reply));
-        while let Some((entry, reply)) = next {
-            match checked_size(&entry) {
-                // A cancelled proposal is skipped: no member has seen it.
-                _ if reply.is_closed() => {}
-                Ok(size) => {
-                    bytes += size;
-                    entries.push(entry);
-                    replies.push(reply);
-                }
-                // The caller may be gone.
-                Err(error) => drop(reply.send(Err(error))),
-            }
-            next = if bytes < MAX_BATCH_BYTES { proposals.try_recv().ok() } else { None };
-        }
+    while let Some(first) = proposals.recv().await {
+        let PendingBatch { entries, replies } = collect_batch(first, &mut proposals);
         if entries.is_empty() {
             continue;
         }
+
         let limit = calls.timing().stretch(RaftGroup::ACK_TIMEOUT);
         let batch_result = write(&raft, ProposalBatch(entries.into()), limit).await;
-        let batch_result = match batch_result {
-            Ok((index, outcomes)) => {
-                learner_acks.wait_for_entry(index, calls.timing()).await;
-                Ok(outcomes)
-            }
-            Err(error) => Err(error),
-        };
+        if let Ok((index, _)) = batch_result {
+            learner_acks.wait_for_entry(index, calls.timing()).await;
+        }
+
         for (position, reply) in replies.into_iter().enumerate() {
-            let result = batch_result.as_ref().map_err(Clone::clone).and_then(|outcomes| {
-                let outcome = outcomes.get(position).ok_or(ProposeError::Unknown)?;
-                Ok(outcome.clone()?)
-            });
+            let result = match &batch_result {
+                Ok((_, outcomes)) => match outcomes.get(position) {
+                    Some(outcome) => outcome.clone().map_err(ProposeError::Refused),
+                    None => Err(ProposeError::Unknown),
+                },
+                Err(error) => Err(error.clone()),
+            };
             // The caller may be gone.
-            drop(reply.send(result));
+            let _ = reply.send(result);
         }
     }
+}
+
+/// Takes `first` and the proposals queued behind it, up to `MAX_BATCH_BYTES`. A proposal that is
+/// too large is rejected at once.
+fn collect_batch(
+    first: QueuedProposal,
+    proposals: &mut mpsc::Receiver<QueuedProposal>,
+) -> PendingBatch {
+    let mut batch = PendingBatch::default();
+    let mut bytes = 0;
+
+    let mut next = Some(first);
+    while let Some(QueuedProposal { entry, reply }) = next {
+        match checked_size(&entry) {
+            // A cancelled proposal can be skipped, because no member has seen it.
+            Ok(_) if reply.is_closed() => {}
+            Ok(size) => {
+                bytes += size;
+                batch.entries.push(entry);
+                batch.replies.push(reply);
+            }
+            Err(error) => {
+                // The caller may be gone.
+                let _ = reply.send(Err(error));
+            }
+        }
+
+        if bytes >= MAX_BATCH_BYTES {
+            break;
+        }
+        next = proposals.try_recv().ok();
+    }
+
+    batch
 }
 
 /// Appends a batch; returns its log index and the outcome of each proposal.
@@ -118,15 +150,17 @@ async fn write(
     batch: ProposalBatch,
     limit: Duration,
 ) -> Result<(u64, Vec<ApplyResult>), ProposeError> {
-    match timeout(limit, raft.client_write(batch)).await {
-        Err(_) => Err(ProposeError::Unknown),
-        Ok(Ok(response)) => Ok((response.log_id.index, response.data.0)),
-        Ok(Err(RaftError::APIError(
+    let Ok(result) = timeout(limit, raft.client_write(batch)).await else {
+        // The entry may be in the log already, and be committed later.
+        return Err(ProposeError::Unknown);
+    };
+
+    match result {
+        Ok(response) => Ok((response.log_id.index, response.data.0)),
+        Err(RaftError::APIError(
             ClientWriteError::ForwardToLeader(_) | ClientWriteError::ChangeMembershipError(_),
-        ))) => Err(ProposeError::NoLeader),
-        Ok(Err(RaftError::Fatal(fatal))) => {
-            Err(ProposeError::Stopped { reason: fatal.to_string() })
-        }
+        )) => Err(ProposeError::NoLeader),
+        Err(RaftError::Fatal(fatal)) => Err(ProposeError::Stopped { reason: fatal.to_string() }),
     }
 }
 
@@ -140,6 +174,7 @@ pub(super) fn checked_size(entry: &ProposalEntry) -> Result<usize, ProposeError>
     if size > MAX_PROPOSAL_BYTES {
         return Err(ProposeError::TooLarge { size, max: MAX_PROPOSAL_BYTES });
     }
+
     Ok(size)
 }
 
@@ -165,25 +200,29 @@ impl ReadIndexBatcher {
     }
 }
 
+/// Confirms the leadership once for each batch of queued readers, until the queue closes.
 async fn read_all(
     raft: Raft,
     calls: Arc<RaftCalls>,
     mut readers: mpsc::Receiver<oneshot::Sender<u64>>,
 ) {
     while let Some(first) = readers.recv().await {
-        // Readers that arrive from here on wait for the next round, because this round may start
-        // before their call.
+        // Only the readers that are queued by now share this confirmation. A later reader needs a
+        // confirmation that starts after its call.
         let mut batch = vec![first];
         while let Ok(reader) = readers.try_recv() {
             batch.push(reader);
         }
+
         let limit = calls.timing().stretch(RaftGroup::ACK_TIMEOUT);
         let result = timeout(limit, raft.get_read_log_id()).await;
         // Dropping the senders tells the readers that the leadership was not confirmed.
-        let Ok(Ok((index, _))) = result else { continue };
+        let Ok(Ok((read_log_id, _applied))) = result else { continue };
+
+        let index = read_log_id.map_or(0, |id| id.index);
         for reader in batch {
             // The caller may be gone.
-            let _gone = reader.send(index.map_or(0, |id| id.index));
+            let _ = reader.send(index);
         }
     }
 }

@@ -1,7 +1,8 @@
 //! Makes a single voter wait until the learners have a copy of each entry.
 //!
-//! A cluster of two has one voter, so that the other node may be away. Entries acknowledged while
-//! both nodes were up must survive the loss of the voter, or a forced recovery would lose them.
+//! A cluster of two has one voter, so that the other node may be away. That node is a *learner*: it
+//! receives the log, but Raft does not wait for it. Entries acknowledged while both nodes were up
+//! must survive the loss of the voter, or a forced recovery would lose them.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -35,35 +36,57 @@ impl LearnerAcks {
     /// known to lag are not awaited.
     pub(super) async fn wait_for_entry(&mut self, index: u64, timing: &Timing) {
         let Self { metrics, membership, lagging } = self;
-        let awaited_learners = |metrics: &Metrics, lagging: &BTreeSet<RaftId>| {
-            let members = metrics.membership_config.membership();
-            if members.voter_ids().count() != 1 {
-                return BTreeSet::new();
-            }
-            let membership = membership.borrow();
-            let learners = members.learner_ids().filter(|id| {
-                let node = members.get_node(id).map(|peer| peer.node());
-                let is_alive = node.is_some_and(|node| membership.alive.contains(&node));
-                is_alive && !lagging.contains(id) && matched_index(metrics, *id) < index
-            });
-            learners.collect::<BTreeSet<RaftId>>()
-        };
+
+        // A learner that has caught up to the previous entry is awaited again.
         {
             let metrics = metrics.borrow();
             let previous_index = index.saturating_sub(1);
             lagging.retain(|id| matched_index(&metrics, *id) < previous_index);
         }
-        let replication = metrics.wait_for(|metrics| awaited_learners(metrics, lagging).is_empty());
+
+        let replication = metrics
+            .wait_for(|metrics| awaited_learners(metrics, membership, lagging, index).is_empty());
         if timeout(timing.stretch(Self::WRITE_TIMEOUT), replication).await.is_err() {
-            let missing = awaited_learners(&metrics.borrow(), lagging);
+            let missing = awaited_learners(&metrics.borrow(), membership, lagging, index);
             tracing::warn!(members = ?missing, "voter is reachable but does not replicate");
             lagging.extend(missing);
         }
     }
 }
 
+/// Returns the live learners that lack the entry at `index`, except the `lagging` ones.
+fn awaited_learners(
+    metrics: &Metrics,
+    membership: &watch::Receiver<MembershipSnapshot>,
+    lagging: &BTreeSet<RaftId>,
+    index: u64,
+) -> BTreeSet<RaftId> {
+    let members = metrics.membership_config.membership();
+    // With several voters, a committed entry is on more than one disk already.
+    if members.voter_ids().count() != 1 {
+        return BTreeSet::new();
+    }
+
+    let membership = membership.borrow();
+    let mut awaited = BTreeSet::new();
+    for id in members.learner_ids() {
+        let Some(peer) = members.get_node(&id) else { continue };
+
+        let is_alive = membership.alive.contains(&peer.node());
+        if is_alive && !lagging.contains(&id) && matched_index(metrics, id) < index {
+            awaited.insert(id);
+        }
+    }
+
+    awaited
+}
+
 /// Index of the last entry on the disk of `member`, as far as the leader knows.
-pub(super) fn matched_index(metrics: &Metrics, member: RaftId) -> u64 {
-    let log_id = metrics.replication.as_ref().and_then(|replication| *replication.get(&member)?);
-    log_id.map_or(0, |log_id| log_id.index)
+pub(crate) fn matched_index(metrics: &Metrics, member: RaftId) -> u64 {
+    let Some(replication) = &metrics.replication else { return 0 };
+
+    match replication.get(&member) {
+        Some(Some(log_id)) => log_id.index,
+        _ => 0,
+    }
 }

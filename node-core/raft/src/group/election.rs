@@ -26,7 +26,9 @@ use crate::{
 
 /// Permission of a node to start elections.
 #[derive(Debug, Default)]
-pub(crate) struct Eligibility(AtomicBool);
+pub(crate) struct Eligibility {
+    is_allowed: AtomicBool,
+}
 
 /// Interval of the timer.
 const TICK_INTERVAL: Duration = Duration::from_millis(100);
@@ -40,7 +42,9 @@ pub(super) async fn run(group: Weak<RaftGroup>) {
         let stall = timer::pause(TICK_INTERVAL).await;
         let Some(group) = group.upgrade() else { return };
         let timing = group.calls.timing();
+        // Time in which this process did not run says nothing about the leader.
         timing.exclude_stall(stall);
+
         let metrics = group.raft.metrics().borrow().clone();
         if metrics.running_state.is_err() {
             return;
@@ -51,11 +55,15 @@ pub(super) async fn run(group: Weak<RaftGroup>) {
         if metrics.state == ServerState::Leader {
             timing.reset_silence();
         }
-        let timeout = group.election_timeout(&metrics) * (1 << failures);
-        let timeout = timeout + jitter(timeout, group.id, metrics.current_term);
-        let is_due = || timing.silence() >= timeout && group.eligibility.0.load(Ordering::Relaxed);
-        // The leader may have sent a message during the pre-vote, so `is_due` is checked again.
-        if is_due() && group.wins_pre_vote(&metrics).await && is_due() {
+
+        let base_timeout = group.election_timeout(&metrics) * (1 << failures);
+        let timeout = base_timeout + jitter(base_timeout, group.id, metrics.current_term);
+        if !group.is_election_due(timeout) || !group.wins_pre_vote(&metrics).await {
+            continue;
+        }
+
+        // The leader may have sent a message during the pre-vote.
+        if group.is_election_due(timeout) {
             failures = MAX_DOUBLINGS.min(failures + 1);
             group.start_election().await;
         }
@@ -73,9 +81,16 @@ fn jitter(timeout: Duration, id: RaftId, term: u64) -> Duration {
 impl RaftGroup {
     /// Allows or forbids elections by this node.
     pub(super) fn allow_elections(&self, metrics: &Metrics, is_allowed: bool) {
+        // A single voter uses the timer of openraft, and several voters use the timer in `run`.
         let is_alone = metrics.membership_config.membership().voter_ids().count() == 1;
         self.raft.runtime_config().elect(is_allowed && is_alone);
-        self.eligibility.0.store(is_allowed && !is_alone, Ordering::Relaxed);
+        self.eligibility.is_allowed.store(is_allowed && !is_alone, Ordering::Relaxed);
+    }
+
+    /// Returns `true` if no leader was heard for `timeout`, and this node may start an election.
+    fn is_election_due(&self, timeout: Duration) -> bool {
+        self.calls.timing().silence() >= timeout
+            && self.eligibility.is_allowed.load(Ordering::Relaxed)
     }
 
     /// Starts an election; returns `false` if Raft has stopped.
@@ -85,13 +100,16 @@ impl RaftGroup {
     }
 
     /// Returns `true` if this node misses the leader too, and would vote for a log that ends at
-    /// `last`.
+    /// `last`, given as term and index.
     pub(crate) fn grants_pre_vote(&self, last: (u64, u64)) -> bool {
         let metrics = self.raft.metrics().borrow().clone();
-        metrics.running_state.is_ok()
-            && metrics.state != ServerState::Leader
-            && self.calls.timing().silence() >= self.election_timeout(&metrics) * 3 / 4
-            && last >= self.log.last()
+        if metrics.running_state.is_err() || metrics.state == ServerState::Leader {
+            return false;
+        }
+
+        let min_silence = self.election_timeout(&metrics) * 3 / 4;
+        let misses_leader = self.calls.timing().silence() >= min_silence;
+        misses_leader && last >= self.log.last()
     }
 
     /// Returns the time without a leader's message after which this node wants a new leader.
@@ -99,6 +117,7 @@ impl RaftGroup {
         let timing = self.calls.timing();
         match leader_of(metrics) {
             Some((id, node)) if self.is_reachable(id, node) => timing.election_timeout(),
+            // The leader is known to be unreachable, so there is no reason to wait longer.
             Some(_) => Timing::MIN_ELECTION_TIMEOUT,
             // Without a leader, allows time for a round of votes and the winner's first heartbeat.
             None => Self::VOTE_TIMEOUT + 2 * timing.delay(),
@@ -108,33 +127,37 @@ impl RaftGroup {
     /// Returns `true` if a majority of the voters would vote for this node.
     async fn wins_pre_vote(&self, metrics: &Metrics) -> bool {
         let members = metrics.membership_config.membership();
-        if members.voter_ids().all(|id| id != self.id) {
+        let is_voter = members.voter_ids().any(|id| id == self.id);
+        if !is_voter {
             return false;
         }
+
         let last = self.log.last();
-        let request_pre_vote = |id: RaftId| {
-            let node = members.get_node(&id)?.node();
-            let call = self.calls.request(
-                node,
-                Some(id),
-                RaftRequest::PreVote { last },
-                Self::VOTE_TIMEOUT,
-            );
-            Some(async move { (id, call.await) })
-        };
-        let mut responses: FuturesUnordered<_> =
-            members.voter_ids().filter(|id| *id != self.id).filter_map(request_pre_vote).collect();
+        let mut responses = FuturesUnordered::new();
+        for id in members.voter_ids().filter(|id| *id != self.id) {
+            let Some(peer) = members.get_node(&id) else { continue };
+
+            let request = RaftRequest::PreVote { last };
+            let call = self.calls.request(peer.node(), Some(id), request, Self::VOTE_TIMEOUT);
+            responses.push(async move { (id, call.await) });
+        }
+
         let mut supporters = BTreeSet::from([self.id]);
         while let Some((id, response)) = responses.next().await {
             if matches!(response, Ok(RaftResponse::PreVote { is_granted: true })) {
                 supporters.insert(id);
             }
-            let has_majority =
-                |set: &BTreeSet<RaftId>| 2 * set.intersection(&supporters).count() > set.len();
-            if members.get_joint_config().iter().all(has_majority) {
+
+            // During a membership change, both the old and the new voters must agree.
+            let has_majority = members
+                .get_joint_config()
+                .iter()
+                .all(|voters| 2 * voters.intersection(&supporters).count() > voters.len());
+            if has_majority {
                 return true;
             }
         }
+
         false
     }
 }

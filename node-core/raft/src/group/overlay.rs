@@ -1,8 +1,11 @@
 //! Jobs and schedules on the survivor of two nodes, without a majority.
 //!
-//! When the partner of the only voter has evidence of its loss, it creates an [`Overlay`] over its latest
-//! state. Proposals and reads of tasks and schedules go to the overlay, so stewards and the job
-//! runner continue unchanged. Once a majority is back, the member submits the overlay's changes to
+//! A small cluster has a single voter, and one other member is that voter's *partner*. When the
+//! partner has evidence that the voter is lost, it creates an [`Overlay`]: a copy of its latest
+//! cluster state, which it changes alone and keeps in a journal file. Proposals and reads of tasks
+//! and schedules go to the overlay, so the code that schedules and runs jobs continues unchanged.
+//!
+//! Once a majority is back, the member *enters* the overlay: it submits the overlay's changes to
 //! the log, and deletes the overlay. The voters never change, and all other proposals fail as
 //! before.
 
@@ -33,14 +36,14 @@ use tokio::{
 };
 
 use self::journal::Journal;
-use super::{PROPOSE_TIMEOUT, RaftGroup, batch::checked_size};
+use super::{PROPOSE_TIMEOUT, RaftGroup, batch::checked_size, voters::MembershipSnapshot};
 use crate::{
     error::{ConsensusError, ProposeError},
     packet::{RaftRequest, RaftResponse},
 };
 
-/// Interval between two checks whether the majority is lost, or back: two checks of the failure
-/// detector, whose wake-ups the timer shares.
+/// Interval between two checks whether the majority is lost, or back. It is twice the interval of
+/// the failure detector, so that both timers share their wake-ups.
 const CHECK_INTERVAL: Duration = Duration::from_millis(200);
 /// Time for which a damaged journal is reported.
 const DAMAGE_REPORT_TIME: Duration = Duration::from_hours(24);
@@ -74,6 +77,7 @@ pub(crate) struct OverlayStore {
     quarantine: Option<(PathBuf, Instant)>,
 }
 
+/// Overlay with a clock of its own, because no leader advances the Raft clock.
 #[derive(Debug)]
 struct RunningOverlay {
     overlay: Overlay,
@@ -90,7 +94,8 @@ impl RunningOverlay {
     }
 
     fn clock(&self) -> u64 {
-        self.clock.saturating_add(u64::try_from(self.since.elapsed().as_nanos()).unwrap_or(0))
+        let elapsed = u64::try_from(self.since.elapsed().as_nanos()).unwrap_or(0);
+        self.clock.saturating_add(elapsed)
     }
 }
 
@@ -103,18 +108,18 @@ impl OverlayStore {
         me: NodeId,
     ) -> Result<Self, ConsensusError> {
         let path = store.with_file_name(format!("{cluster}-{:.8}.overlay", me.to_string()));
-        let open_journal = run_blocking({
-            let path = path.clone();
-            move || Journal::open(&path)
-        });
-        let (journal, overlay) = open_journal
+        let journal_path = path.clone();
+        let (journal, overlay) = run_blocking(move || Journal::open(&journal_path))
             .await
             .map_err(|error| ConsensusError::Disk { path, source: error.into() })?;
         let current = RwLock::new(overlay.map(RunningOverlay::new));
-        let quarantine = journal.quarantine_path.clone().map(|path| {
+
+        let mut quarantine = None;
+        if let Some(path) = &journal.quarantine_path {
             tracing::error!(path = %path.display(), "records of jobs are damaged");
-            (path, Instant::now())
-        });
+            quarantine = Some((path.clone(), Instant::now()));
+        }
+
         Ok(Self { current, quarantine, journal: Arc::new(journal.into()), ..Self::default() })
     }
 
@@ -124,13 +129,23 @@ impl OverlayStore {
         if let Some(task) = task {
             task.abort();
             // The task was aborted, so its result is only the cancellation.
-            drop(task.await);
+            let _ = task.await;
         }
+
         self.journal.lock().await.close();
     }
 
+    /// Reads the current overlay; `None` if there is no overlay.
     fn read<T>(&self, reader: impl FnOnce(&RunningOverlay) -> T) -> Option<T> {
         self.current.read().as_ref().map(reader)
+    }
+
+    /// Returns the clock of the overlay; `None` unless an overlay admits the proposal.
+    fn clock_if_admitted(&self, proposal: &Proposal) -> Option<u64> {
+        match &*self.current.read() {
+            Some(running) if running.overlay.admits(proposal) => Some(running.clock()),
+            _ => None,
+        }
     }
 
     /// Stores an entry, and applies it; `None` unless an overlay admits the entry.
@@ -139,22 +154,23 @@ impl OverlayStore {
         journal: &mut Journal,
         mut entry: ProposalEntry,
     ) -> Option<Result<ApplyResponse, ProposeError>> {
-        let clock_if_admitted = |running: &RunningOverlay| {
-            running.overlay.admits(&entry.proposal).then(|| running.clock())
-        };
-        entry.clock = self.read(clock_if_admitted)??;
+        entry.clock = self.clock_if_admitted(&entry.proposal)?;
         // The entry is applied only here and never resubmitted, so it needs no id for
         // deduplication.
         entry.id = None;
+
         if let Err(error) = journal.append(&entry) {
             return Some(Err(ProposeError::Stopped { reason: error.to_string() }));
         }
         let outcome = self.current.write().as_mut()?.overlay.apply(entry);
+
+        // The entry is on disk already, so a failed compaction does not fail the proposal.
         if journal.needs_compaction()
             && let Err(error) = self.read(|running| journal.replace(&running.overlay))?
         {
             tracing::warn!(%error, "journal of the overlay was not compacted");
         }
+
         Some(outcome.map_err(Into::into))
     }
 
@@ -178,17 +194,18 @@ impl RaftGroup {
     /// into the log yet.
     #[must_use]
     pub fn has_overlay(&self) -> bool {
-        self.overlay.read(|_| ()).is_some()
+        self.overlay.current.read().is_some()
     }
 
     /// Returns the path to which a damaged journal of the overlay was moved within the last day.
     #[must_use]
     pub fn damaged_journal(&self) -> Option<&Path> {
         let (path, at) = self.overlay.quarantine.as_ref()?;
-        (at.elapsed() < DAMAGE_REPORT_TIME).then_some(path.as_path())
+        if at.elapsed() < DAMAGE_REPORT_TIME { Some(path.as_path()) } else { None }
     }
 
-    /// Reads tasks and schedules like [`Self::read_local`], with those of the overlay.
+    /// Reads tasks and schedules from the overlay if there is one, and otherwise like
+    /// [`Self::read_local`].
     pub fn read_tasks<T>(&self, reader: impl FnOnce(&ClusterState) -> T) -> T {
         match &*self.overlay.current.read() {
             Some(running) => reader(running.overlay.state()),
@@ -215,37 +232,45 @@ impl RaftGroup {
     /// has started some that are not in the log.
     pub async fn may_start_runs(&self, runs_alone_on: impl Fn(NodeId) -> bool) -> bool {
         let membership = self.membership.borrow().clone();
-        let is_alone = membership.peer_loss != PeerLoss::Unconfirmed;
         if self.has_overlay() {
+            let is_alone = membership.peer_loss != PeerLoss::Unconfirmed;
             return (is_alone || self.needs_recovery()) && runs_alone_on(self.me);
         }
 
-        let partner = membership.partner(self.me);
-        // A laptop that has left does not come back because the router fails.
-        let has_left = |peer| {
-            membership.portable.contains(&peer)
-                && !membership.portable.contains(&self.me)
-                && self.stays_alone()
-        };
-        let may_run_alone = |peer: &NodeId| match partner {
-            Some(partner) => *peer == partner && !is_alone && !has_left(partner),
-            None => membership.alive.contains(peer),
-        };
-        let peers: Vec<NodeId> = membership
-            .pair()
+        let Some(pair) = membership.pair() else { return true };
+        let peers: Vec<NodeId> = pair
             .into_iter()
-            .flatten()
-            .filter(may_run_alone)
+            .filter(|peer| self.may_have_overlay(&membership, *peer))
             .filter(|peer| membership.may_vote(*peer) && runs_alone_on(*peer))
             .collect();
 
+        // Each of these members must confirm that it has no overlay; silence is not enough.
         for peer in peers {
             let response = self.calls.request(peer, None, RaftRequest::HasOverlay, PROPOSE_TIMEOUT);
             if !matches!(response.await, Ok(RaftResponse::HasOverlay(false))) {
                 return false;
             }
         }
+
         true
+    }
+
+    /// Returns `true` if `peer`, one of the two members that stand in for each other, has to be
+    /// asked whether it has an overlay.
+    fn may_have_overlay(&self, membership: &MembershipSnapshot, peer: NodeId) -> bool {
+        let Some(partner) = membership.partner(self.me) else {
+            return membership.alive.contains(&peer);
+        };
+        if peer != partner || membership.peer_loss != PeerLoss::Unconfirmed {
+            return false;
+        }
+
+        // A failure of the router voids the evidence of a loss, but a laptop that was seen to leave
+        // is still away.
+        let has_left = membership.portable.contains(&peer)
+            && !membership.portable.contains(&self.me)
+            && self.stays_alone();
+        !has_left
     }
 
     /// Returns `true` from the evidence of the partner's loss until its return.
@@ -258,17 +283,19 @@ impl RaftGroup {
         membership.partner(self.me).is_some_and(|partner| !membership.alive.contains(&partner))
     }
 
-    /// Returns `true` if this node has the evidence to continue in place of the voter. A laptop must
-    /// have observed the loss, because its state may be weeks old.
+    /// Returns `true` if this node has the evidence to continue in place of the voter. A laptop
+    /// must have observed the loss, because its state may be weeks old.
     fn may_stand_in(&self) -> bool {
         let needs_recovery = self.needs_recovery();
         let membership = self.membership.borrow();
+
         match membership.peer_loss {
             PeerLoss::Seen => true,
             PeerLoss::Lasting => !membership.portable.contains(&self.me),
             // The last member has no partner, and so no evidence.
             PeerLoss::Presumed | PeerLoss::Unconfirmed => {
-                needs_recovery && membership.members.keys().eq([&self.me])
+                let is_last_member = membership.members.keys().eq([&self.me]);
+                needs_recovery && is_last_member
             }
         }
     }
@@ -281,18 +308,20 @@ impl RaftGroup {
         let runs_alone = queue.alone_rule() == Some(AloneRule::Run);
         let overlay_verdict =
             self.overlay.read(|running| is_assigned_here(running.overlay.state()));
+
         // Once the other member's loss was evident, this node keeps the run until that member
         // returns, even if the evidence lapses, for example because the router restarts.
         let stays_alone = runs_alone && self.stays_alone();
         if !stays_alone && !self.may_start_runs(|_| runs_alone).await {
             return false;
         }
-        match overlay_verdict {
-            Some(is_assigned_here) => is_assigned_here,
-            None => matches!(
-                self.read_linearizable(PROPOSE_TIMEOUT, is_assigned_here).await,
-                Ok((true, _))
-            ),
+
+        if let Some(verdict) = overlay_verdict {
+            return verdict;
+        }
+        match self.read_linearizable(PROPOSE_TIMEOUT, is_assigned_here).await {
+            Ok((verdict, _revision)) => verdict,
+            Err(_) => false,
         }
     }
 
@@ -309,9 +338,12 @@ impl RaftGroup {
         if let Err(error) = checked_size(entry) {
             return Some(Err(error));
         }
+
         let Ok(mut journal) = timeout(limit, self.lock_journal()).await else {
             return Some(Err(ProposeError::NoLeader));
         };
+
+        // The blocking task owns the lock, so it completes even if the caller is cancelled.
         let store = Arc::clone(&self.overlay);
         let state = self.state.clone();
         let entry = entry.clone();
@@ -334,25 +366,43 @@ impl RaftGroup {
         Arc::clone(&self.overlay.journal).lock_owned().await
     }
 
-    /// Creates an overlay after the loss of the voter, and enters it after the return.
+    /// Waits until this node has applied all committed entries; `false` if no majority confirms
+    /// them in time.
+    async fn catch_up_with_leader(&self) -> bool {
+        self.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await.is_ok()
+    }
+
+    /// Creates an overlay after the loss of the voter, and enters it after the voter's return.
     async fn reconcile_overlay(&self) -> io::Result<()> {
         let loss = self.membership.borrow().peer_loss;
-        let is_peer_absent = self.is_partner_absent();
-        if loss != PeerLoss::Unconfirmed || !is_peer_absent {
-            self.overlay.was_alone.store(is_peer_absent, Ordering::Relaxed);
+        // The flag keeps its value while the partner is absent without evidence of its loss.
+        if !self.is_partner_absent() {
+            self.overlay.was_alone.store(false, Ordering::Relaxed);
+        } else if loss != PeerLoss::Unconfirmed {
+            self.overlay.was_alone.store(true, Ordering::Relaxed);
         }
+
         if self.has_overlay() {
-            if self.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await.is_ok() {
+            if self.catch_up_with_leader().await {
                 self.enter_overlay().await?;
             }
         } else if self.may_stand_in() && self.voters().is_lost() {
-            let store = Arc::clone(&self.overlay);
-            let mut journal = self.lock_journal().await;
-            let overlay = Overlay::new(self.me, self.latest_state().0);
-            run_blocking(move || store.replace(&mut journal, overlay, |_| ())).await?;
-            self.state.notify_overlay();
-            tracing::info!("jobs and schedules continue without a majority");
+            self.create_overlay().await?;
         }
+
+        Ok(())
+    }
+
+    /// Creates an overlay from the latest state that this node has.
+    async fn create_overlay(&self) -> io::Result<()> {
+        let store = Arc::clone(&self.overlay);
+        let mut journal = self.lock_journal().await;
+        let (state, _) = self.latest_state();
+        let overlay = Overlay::new(self.me, state);
+        run_blocking(move || store.replace(&mut journal, overlay, |_| ())).await?;
+
+        self.state.notify_overlay();
+        tracing::info!("jobs and schedules continue without a majority");
         Ok(())
     }
 
@@ -361,11 +411,15 @@ impl RaftGroup {
         let store = Arc::clone(&self.overlay);
         let mut journal = self.lock_journal().await;
         let Some(overlay) = store.read(|running| running.overlay.clone()) else { return Ok(()) };
+
+        // Sealing records that the log may apply the proposals from now on, so it must be on disk
+        // before the first proposal is sent. The journal stays locked until the end.
         let sealing = run_blocking(move || {
             let proposals = store.replace(&mut journal, overlay, Overlay::seal)?;
             Ok((proposals, journal))
         });
         let (proposals, journal) = sealing.await?;
+
         for proposal in proposals {
             let entry = ProposalEntry::new(self.me, clock::wall(), proposal);
             match self.submit_to_leader(entry, PROPOSE_TIMEOUT).await {
@@ -380,13 +434,21 @@ impl RaftGroup {
                 }
             }
         }
+
         // The local state must include all submitted proposals before reads switch back from the
         // overlay.
-        if self.read_linearizable(PROPOSE_TIMEOUT, |_| ()).await.is_err() {
+        if !self.catch_up_with_leader().await {
             return Ok(());
         }
+
         let store = Arc::clone(&self.overlay);
-        run_blocking(move || journal.remove().map(|()| *store.current.write() = None)).await?;
+        run_blocking(move || {
+            journal.remove()?;
+            *store.current.write() = None;
+            Ok(())
+        })
+        .await?;
+
         self.state.notify_overlay();
         tracing::info!("jobs and schedules were entered into the log");
         Ok(())
@@ -397,11 +459,14 @@ impl RaftGroup {
 async fn run_overlay_task(group: Weak<RaftGroup>) {
     while let Some(group) = group.upgrade() {
         let result = group.reconcile_overlay().await;
+        // The pauses below must not keep the group alive.
         drop(group);
+
         if let Err(error) = result {
             tracing::warn!(%error, "overlay cannot be written");
             sleep(RETRY_INTERVAL).await;
         }
+
         timer::pause(CHECK_INTERVAL).await;
     }
 }

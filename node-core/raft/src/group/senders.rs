@@ -1,6 +1,8 @@
 //! Authorisation of Raft messages by the role of their sender (G9).
-
-use std::collections::BTreeSet;
+//!
+//! Raft trusts every member, but an *observer* is a member whose role allows it only to read.
+//! Messages are therefore checked here before they reach openraft, so that an observer can neither
+//! change the log nor depose a leader.
 
 use covey_types::NodeId;
 use openraft::raft::AppendEntriesResponse;
@@ -38,11 +40,14 @@ impl RaftGroup {
 
     /// Returns `false` for a response by which a member that may not lead would depose this leader.
     pub(crate) fn accepts_response(&self, sender: NodeId, response: &RaftResponse) -> bool {
-        let reports_later_vote = if let RaftResponse::Install(Ok(response)) = response {
-            response.vote > self.raft.metrics().borrow().vote
-        } else {
-            matches!(response, RaftResponse::Append(Ok(AppendEntriesResponse::HigherVote(_))))
+        let reports_later_vote = match response {
+            RaftResponse::Install(Ok(response)) => {
+                response.vote > self.raft.metrics().borrow().vote
+            }
+            RaftResponse::Append(Ok(AppendEntriesResponse::HigherVote(_))) => true,
+            _ => false,
         };
+
         !reports_later_vote || self.may_lead(sender, None)
     }
 
@@ -54,18 +59,38 @@ impl RaftGroup {
     pub(crate) fn may_lead(&self, sender: NodeId, vote: Option<Vote>) -> bool {
         let stored = self.raft.metrics().borrow().membership_config.clone();
         let members = stored.membership();
-        let node_of = |id: &RaftId| members.get_node(id).map(|peer| peer.node());
-        let candidate = vote.and_then(|vote| node_of(&vote.leader_id().voted_for()?));
-        let membership = self.membership.borrow();
-        if candidate.is_some_and(|node| node != sender) || !membership.members.contains_key(&sender)
+
+        // No member may act in the name of another member.
+        if let Some(vote) = vote
+            && let Some(candidate_id) = vote.leader_id().voted_for()
+            && let Some(candidate) = members.get_node(&candidate_id)
+            && candidate.node() != sender
         {
             return false;
         }
-        let needs_sender = |voters: &BTreeSet<RaftId>| {
-            let nodes = || voters.iter().filter_map(node_of);
-            nodes().any(|node| node == sender)
-                && 2 * nodes().filter(|node| membership.may_vote(*node)).count() <= voters.len()
-        };
-        membership.may_vote(sender) || members.get_joint_config().iter().any(needs_sender)
+
+        let membership = self.membership.borrow();
+        if !membership.members.contains_key(&sender) {
+            return false;
+        }
+        if membership.may_vote(sender) {
+            return true;
+        }
+
+        // The sender is an observer, and counts only if a set of voters still depends on it.
+        for voters in members.get_joint_config() {
+            let nodes: Vec<NodeId> = voters
+                .iter()
+                .filter_map(|id| members.get_node(id))
+                .map(|peer| peer.node())
+                .collect();
+            let entitled_count = nodes.iter().filter(|node| membership.may_vote(**node)).count();
+            let others_have_majority = 2 * entitled_count > voters.len();
+            if nodes.contains(&sender) && !others_have_majority {
+                return true;
+            }
+        }
+
+        false
     }
 }

@@ -1,10 +1,15 @@
 //! Checks the proposals of members: their roles, and reports that the cluster state cannot verify.
+//!
+//! The cluster state knows only the log, and so cannot tell where an agent runs or which members
+//! are up. The leader therefore compares such claims with its own view before it appends a
+//! proposal. A *steward* is the live member that rendezvous hashing selects to act for a key, such
+//! as a session; only the steward may report on that work.
 
 use std::{collections::BTreeSet, time::Duration};
 
 use covey_cluster_logic::{
     cluster_state::{ClusterState, Proposal, ProposalEntry},
-    sessions::{self, AgentInstance, Participant, ParticipantAnswer},
+    sessions::{self, AgentInstance, Participant, ParticipantAnswer, ParticipantResponse},
 };
 use covey_types::{Name, NodeId};
 use parking_lot::Mutex;
@@ -17,10 +22,16 @@ use crate::error::ProposeError;
 /// successor with a delay, and may have responses in transit.
 const GRACE_PERIOD: Duration = Duration::from_secs(10);
 
-/// Recent memberships, each with the time at which it was last current. A membership determines the
-/// stewards of its time.
+/// Recent memberships. A membership determines the stewards of its time.
 #[derive(Debug, Default)]
-pub(crate) struct StewardHistory(Mutex<Vec<(MembershipSnapshot, Instant)>>);
+pub(crate) struct StewardHistory(Mutex<Vec<RecentMembership>>);
+
+#[derive(Debug)]
+struct RecentMembership {
+    membership: MembershipSnapshot,
+    /// Time at which the membership was last recorded as the current one.
+    last_current_at: Instant,
+}
 
 impl StewardHistory {
     /// Returns `true` if `node` is, or recently was, the steward for every key, as the node `me`
@@ -34,14 +45,38 @@ impl StewardHistory {
     ) -> bool {
         let now = Instant::now();
         let mut history = self.0.lock();
-        history.retain(|(old_membership, last_current_at)| {
-            old_membership != membership && now.duration_since(*last_current_at) < GRACE_PERIOD
+        history.retain(|recent| {
+            recent.membership != *membership
+                && now.duration_since(recent.last_current_at) < GRACE_PERIOD
         });
-        history.push((membership.clone(), now));
-        let is_steward = |key: &String| {
-            history.iter().any(|(membership, _)| membership.steward(me, key) == Some(node))
-        };
-        keys.iter().all(is_steward)
+        history.push(RecentMembership { membership: membership.clone(), last_current_at: now });
+
+        keys.iter().all(|key| {
+            history.iter().any(|recent| recent.membership.steward(me, key) == Some(node))
+        })
+    }
+}
+
+/// Data of a session against which the responses of one round are checked.
+struct SessionRound {
+    /// Key of the round's calls, which the responses attest.
+    call_key: String,
+    participants: Vec<Participant>,
+    /// Participants that are language models.
+    models: Vec<Name>,
+}
+
+impl SessionRound {
+    /// Copies the data from the cluster state; `None` if the session is unknown.
+    fn read(state: &ClusterState, session_id: u64, round: u32) -> Option<Self> {
+        let session = state.sessions().get(session_id)?;
+        let plan = &session.plan;
+
+        Some(Self {
+            call_key: session.call_key(round),
+            participants: session.participants.clone(),
+            models: plan.kinds.keys().filter(|name| plan.is_model(name)).cloned().collect(),
+        })
     }
 }
 
@@ -70,6 +105,7 @@ impl RaftGroup {
         if !is_steward {
             return Err(ProposeError::Forbidden);
         }
+
         let assertion_holds = match entry.proposal.assertion() {
             Some(assertion) => self.calls.confirms(assertion).await,
             None => true,
@@ -77,6 +113,7 @@ impl RaftGroup {
         if assertion_holds && self.are_hosts_valid(entry) && self.are_responses_valid(entry) {
             return Ok(());
         }
+
         // This node's data may only be lagging. `NoLeader` makes an ordinary member retry the
         // request. A steward gets `Forbidden`, and checks its work again by itself.
         Err(if keys.is_empty() { ProposeError::NoLeader } else { ProposeError::Forbidden })
@@ -106,32 +143,38 @@ impl RaftGroup {
         else {
             return true;
         };
-        let session_details = |state: &ClusterState| {
-            let session = state.sessions().get(*session)?;
-            let names = session.plan.kinds.keys();
-            let models: Vec<Name> =
-                names.filter(|name| session.plan.is_model(name)).cloned().collect();
-            Some((session.call_key(round), session.participants.clone(), models))
-        };
-        // The cluster state rejects responses to an unknown session.
-        let Some((key, participants, models)) = self.state.read(session_details) else {
+
+        let Some(round) = self.state.read(|state| SessionRound::read(state, *session, *round))
+        else {
+            // The cluster state itself rejects responses to an unknown session.
             return true;
         };
-        responses.iter().all(|response| {
-            let ParticipantAnswer::Answered { node, epoch, .. } = response.answer else {
-                return true;
-            };
-            // A model server signs no response, so the report of the steward counts.
-            if models.contains(&response.agent) {
-                return true;
-            }
-            // A participant may have stopped or moved since its response.
-            let instance = Some(AgentInstance { node, epoch });
-            let took_part = |participant: &Participant| {
+
+        responses.iter().all(|response| self.is_response_valid(response, entry.actor, &round))
+    }
+
+    /// Returns `true` unless `reporter` forwards an answer that the agent's node has not attested.
+    fn is_response_valid(
+        &self,
+        response: &ParticipantResponse,
+        reporter: NodeId,
+        round: &SessionRound,
+    ) -> bool {
+        let ParticipantAnswer::Answered { node, epoch, .. } = response.answer else { return true };
+
+        // A model server signs no response, so the report of the steward counts.
+        if round.models.contains(&response.agent) {
+            return true;
+        }
+
+        // A participant may have stopped or moved since its response, so the instance that the
+        // session has recorded counts too.
+        let instance = Some(AgentInstance { node, epoch });
+        let ran_on_node = self.is_hosted_on(&response.agent, node)
+            || round.participants.iter().any(|participant| {
                 participant.agent == response.agent && participant.instance == instance
-            };
-            (self.is_hosted_on(&response.agent, node) || participants.iter().any(took_part))
-                && response.is_attested(entry.actor, &key)
-        })
+            });
+
+        ran_on_node && response.is_attested(reporter, &round.call_key)
     }
 }

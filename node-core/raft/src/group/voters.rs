@@ -1,5 +1,12 @@
 //! Reconciles the voters with the cluster: founds the Raft group, admits members, and adapts the
 //! number of voters.
+//!
+//! Gossip decides who belongs to the cluster, and the leader makes the Raft group follow, one
+//! change at a time. A new member starts as a *learner*, which receives the log without voting.
+//! After a *probation* of uptime with a complete log it is a *spare*, which may become a voter.
+//! *Portable* computers, such as laptops, vote only in a cluster without *fixed* ones.
+//!
+//! The same periodic task expires leases, and withdraws the queued requests of nodes that are gone.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -7,17 +14,14 @@ use std::{
     time::Duration,
 };
 
-use covey_cluster_logic::{
-    cluster_state::ClusterState,
-    coordination::{ActiveLease, CoordinationCommand},
-};
+use covey_cluster_logic::coordination::{ActiveLease, CoordinationCommand};
 use covey_node_logic::supervision::placement::steward;
 use covey_os::timer::Ticker;
 use covey_types::{NodeId, certificate::Role, lease::LeaseHolder};
 use openraft::{ChangeMembers, ServerState};
 use tokio::{sync::watch, time::Instant};
 
-use super::{RaftGroup, copies::matched_index, leader_of, overlay::PeerLoss};
+use super::{LeaseTime, RaftGroup, copies::matched_index, leader_of, overlay::PeerLoss};
 use crate::{
     packet::{RaftRequest, RaftResponse},
     state_machine::LogEnd,
@@ -44,16 +48,17 @@ pub struct MembershipSnapshot {
 }
 
 impl MembershipSnapshot {
-    /// Returns `true` if the node `me` is the steward for `key`: selected among the live members,
-    /// without observers. Always `false` until this node has compared its data with the other
-    /// members.
+    /// Returns `true` if the node `me` is the steward for `key`: the member that rendezvous hashing
+    /// selects among the live members, without observers. Always `false` until this node has
+    /// compared its data with the other members.
     #[must_use]
     pub fn is_steward(&self, me: NodeId, key: &str) -> bool {
         self.progress == PeerProgress::Compared && self.steward(me, key) == Some(me)
     }
 
-    /// Returns the two members of which either runs jobs and schedules without the other; `None`
-    /// unless the cluster has a single voter. Fixed computers come first.
+    /// Returns the two members that each run jobs and schedules when the other is lost; `None`
+    /// unless the cluster has a single voter. Members that may vote are preferred, and among them
+    /// fixed computers.
     pub(crate) fn pair(&self) -> Option<[NodeId; 2]> {
         if voters_for(self.electorate().len()) > 1 {
             return None;
@@ -68,22 +73,30 @@ impl MembershipSnapshot {
     /// cluster with a single voter.
     #[must_use]
     pub fn partner(&self, me: NodeId) -> Option<NodeId> {
-        self.pair().filter(|pair| pair.contains(&me))?.into_iter().find(|node| *node != me)
+        match self.pair()? {
+            [first, second] if first == me => Some(second),
+            [first, second] if second == me => Some(first),
+            _ => None,
+        }
     }
 
     /// Returns the members among which the voters are chosen: the fixed computers that may vote,
     /// or the portable ones if there are none.
     #[must_use]
     pub fn electorate(&self) -> BTreeSet<NodeId> {
-        let eligible = self.members.keys().copied().filter(|node| self.may_vote(*node));
-        let (portable, fixed): (BTreeSet<_>, BTreeSet<_>) =
-            eligible.partition(|node| self.portable.contains(node));
+        let (portable, fixed): (BTreeSet<_>, BTreeSet<_>) = self
+            .members
+            .keys()
+            .copied()
+            .filter(|node| self.may_vote(*node))
+            .partition(|node| self.portable.contains(node));
+
         if fixed.is_empty() { portable } else { fixed }
     }
 
     /// Returns `true` if the role of `node` allows it to vote and to lead.
     pub(crate) fn may_vote(&self, node: NodeId) -> bool {
-        self.members.get(&node) >= Some(&Role::Worker)
+        self.members.get(&node).is_some_and(|role| *role >= Role::Worker)
     }
 
     /// Steward for `key`, as the node `me` sees it.
@@ -93,10 +106,11 @@ impl MembershipSnapshot {
 
     /// Returns the live members without observers, as the node `me` sees them.
     pub fn eligible_members(&self, me: NodeId) -> impl Iterator<Item = NodeId> {
-        let is_up = move |node: &NodeId| *node == me || self.alive.contains(node);
-        let eligible =
-            self.members.iter().filter(move |(node, role)| is_up(node) && **role != Role::Observer);
-        eligible.map(|(node, _)| *node)
+        self.members
+            .iter()
+            .filter(|(_, role)| **role != Role::Observer)
+            .map(|(node, _)| *node)
+            .filter(move |node| *node == me || self.alive.contains(node))
     }
 }
 
@@ -186,17 +200,15 @@ impl VoterReconciler {
         group: &Arc<RaftGroup>,
         thresholds: watch::Receiver<VoterThresholds>,
     ) -> Self {
-        let (healthy_since, missing_since, reported_ids, leader, checked_revision, is_cleaned_up) =
-            Default::default();
         Self {
             group: Arc::downgrade(group),
             thresholds,
-            healthy_since,
-            missing_since,
-            checked_revision,
-            is_cleaned_up,
-            reported_ids,
-            leader,
+            healthy_since: BTreeMap::new(),
+            missing_since: BTreeMap::new(),
+            checked_revision: 0,
+            is_cleaned_up: false,
+            reported_ids: BTreeMap::new(),
+            leader: None,
             next_query_at: Instant::now(),
             next_full_query_at: Instant::now(),
         }
@@ -206,65 +218,88 @@ impl VoterReconciler {
         let mut tick = Ticker::new(Self::INTERVAL);
         loop {
             tick.tick().await;
+
             let Some(group) = self.group.upgrade() else { return };
             let metrics = group.raft.metrics().borrow().clone();
             if metrics.running_state.is_err() {
                 return;
             }
+
             self.reconcile(&group, &metrics).await;
         }
     }
 
+    /// Runs one round: first the duties of every member, and then the duties of this member's role.
     async fn reconcile(&mut self, group: &RaftGroup, metrics: &Metrics) {
         if metrics.current_leader != self.leader {
             self.leader = metrics.current_leader;
             let leader = leader_of(metrics).map(|(_, node)| node);
             tracing::info!(?leader, term = metrics.current_term, "Raft leader changed");
         }
-        let is_only_voter = metrics.membership_config.membership().voter_ids().count() == 1;
-        let is_membership_current = match group.membership.borrow().progress {
-            PeerProgress::Compared => true,
-            PeerProgress::Starting => !is_only_voter,
-            PeerProgress::Resuming => false,
-        };
-        let has_majority = group.quorum(metrics).is_reached();
-        group.allow_elections(metrics, is_membership_current && has_majority);
-        // Being reachable is not enough: voters with a full disk are up, but acknowledge nothing.
-        let accepts_proposals = group.check_quorum(metrics).is_ok();
-        group.state.record_leader(accepts_proposals && metrics.current_leader.is_some());
-        if !accepts_proposals {
-            // A leader without a majority keeps its term, so its clock would keep running. The
-            // restart excludes the outage from the Raft clock, like any other time without a
-            // leader.
-            group.clock.restart();
-        }
+
+        Self::update_eligibility(group, metrics);
+        Self::update_clock(group, metrics);
         Self::purge_log(group, metrics).await;
         self.track_leases(group);
         self.withdraw_stale_requests(group, metrics).await;
-        if metrics.membership_config.membership().voter_ids().next().is_none() {
+
+        let is_founded = metrics.membership_config.membership().voter_ids().next().is_some();
+        if !is_founded {
             self.found_group(group).await;
         } else if metrics.state == ServerState::Leader {
             Self::expire(group).await;
             self.update_uptimes(group, metrics);
             self.withdraw_lost_requests(group, metrics).await;
             if let Some(change) = self.next_change(group, metrics).await {
-                tracing::info!(?change, "changing the Raft membership");
-                let membership_change = group.raft.change_membership(change, true);
-                match tokio::time::timeout(
-                    group.scale_timeout(Self::CHANGE_TIMEOUT),
-                    membership_change,
-                )
-                .await
-                {
-                    Ok(Ok(_)) => {}
-                    Ok(Err(error)) => tracing::debug!(%error, "Raft membership change failed"),
-                    Err(_) => tracing::debug!("Raft membership change timed out"),
-                }
+                Self::apply_change(group, change).await;
             }
         } else {
+            // Only the leader updates these times, so they would be stale when this node next
+            // leads.
             self.healthy_since.clear();
             self.missing_since.clear();
             self.probe_voters(group, metrics).await;
+        }
+    }
+
+    /// Allows elections only while this node knows the current membership, and reaches a majority
+    /// (G4).
+    fn update_eligibility(group: &RaftGroup, metrics: &Metrics) {
+        let is_only_voter = metrics.membership_config.membership().voter_ids().count() == 1;
+        let is_membership_current = match group.membership.borrow().progress {
+            PeerProgress::Compared => true,
+            PeerProgress::Starting => !is_only_voter,
+            PeerProgress::Resuming => false,
+        };
+
+        let has_majority = group.quorum(metrics).is_reached();
+        group.allow_elections(metrics, is_membership_current && has_majority);
+    }
+
+    /// Lets the Raft clock run only while the group accepts proposals.
+    fn update_clock(group: &RaftGroup, metrics: &Metrics) {
+        // Being reachable is not enough: voters with a full disk are up, but acknowledge nothing.
+        let accepts_proposals = group.check_quorum(metrics).is_ok();
+        group.state.record_leader(accepts_proposals && metrics.current_leader.is_some());
+
+        if !accepts_proposals {
+            // A leader without a majority keeps its term, so its clock would keep running. The
+            // restart excludes the outage from the Raft clock, like any other time without a
+            // leader.
+            group.clock.restart();
+        }
+    }
+
+    /// Proposes a membership change. A failure is only logged, because the next round decides
+    /// again.
+    async fn apply_change(group: &RaftGroup, change: ChangeMembers<RaftId, RaftNode>) {
+        tracing::info!(?change, "changing the Raft membership");
+
+        let limit = group.scale_timeout(Self::CHANGE_TIMEOUT);
+        match tokio::time::timeout(limit, group.raft.change_membership(change, true)).await {
+            Ok(Ok(_)) => {}
+            Ok(Err(error)) => tracing::debug!(%error, "Raft membership change failed"),
+            Err(_) => tracing::debug!("Raft membership change timed out"),
         }
     }
 
@@ -273,18 +308,30 @@ impl VoterReconciler {
     async fn probe_voters(&mut self, group: &RaftGroup, metrics: &Metrics) {
         let is_in_doubt = metrics.current_leader.is_none() || group.calls.any_replaced();
         let is_full_query_due = self.next_full_query_at <= Instant::now();
-        if !(is_full_query_due || is_in_doubt && self.is_query_due()) {
+        let should_probe = is_full_query_due || (is_in_doubt && self.is_query_due());
+        if !should_probe {
             return;
         }
         self.next_full_query_at = Instant::now() + Self::FULL_QUERY_INTERVAL;
+
         let members = metrics.membership_config.membership();
-        let voters = members.voter_ids().filter_map(|id| Some((id, members.get_node(&id)?.node())));
         let alive = group.membership.borrow().alive.clone();
-        let requests = voters.filter(|(_, node)| alive.contains(node)).map(|(id, node)| {
-            group.calls.request(node, Some(id), RaftRequest::Identify, Self::REQUEST_TIMEOUT)
-        });
+        let mut requests = Vec::new();
+        for id in members.voter_ids() {
+            if let Some(peer) = members.get_node(&id)
+                && alive.contains(&peer.node())
+            {
+                requests.push(group.calls.request(
+                    peer.node(),
+                    Some(id),
+                    RaftRequest::Identify,
+                    Self::REQUEST_TIMEOUT,
+                ));
+            }
+        }
+
         // The results are not needed here: `RaftCalls` records which members were replaced.
-        drop(futures::future::join_all(requests).await);
+        futures::future::join_all(requests).await;
     }
 
     /// Purges the start of a log that is too long, up to the snapshot; if that frees no entries,
@@ -293,12 +340,13 @@ impl VoterReconciler {
         if group.log.bytes() <= RaftGroup::MAX_LOG_BYTES {
             return;
         }
+
         let trigger = group.raft.trigger();
         let result = match metrics.snapshot {
             Some(snapshot_id) if metrics.purged < Some(snapshot_id) => {
                 trigger.purge_log(snapshot_id.index).await
             }
-            Some(_) | None => trigger.snapshot().await,
+            _ => trigger.snapshot().await,
         };
         if let Err(error) = result {
             tracing::debug!(%error, "cannot compact the Raft log");
@@ -314,16 +362,16 @@ impl VoterReconciler {
         if !membership.founder || !all_up || !self.is_query_due() {
             return;
         }
+
+        // A founder that has lost its store must not found a second group (G1).
         for node in peers {
-            match group
-                .calls
-                .request(node, None, RaftRequest::Identify, Self::REQUEST_TIMEOUT)
-                .await
-            {
-                Ok(RaftResponse::Identity { founded: false, .. }) => {}
-                Ok(_) | Err(_) => return,
+            let response =
+                group.calls.request(node, None, RaftRequest::Identify, Self::REQUEST_TIMEOUT).await;
+            if !matches!(response, Ok(RaftResponse::Identity { founded: false, .. })) {
+                return;
             }
         }
+
         let founder = BTreeMap::from([(group.id, RaftNode::from(group.me))]);
         match group.raft.initialize(founder).await {
             Ok(()) => tracing::info!(cluster = ?group.cluster(), "initialised the Raft group"),
@@ -346,24 +394,31 @@ impl VoterReconciler {
         let now = Instant::now();
         let membership = group.membership.borrow();
         let last_index = metrics.last_log_index.unwrap_or(0);
-        let mut member_ids = BTreeSet::new();
+
+        // The probation of a leaving member restarts, so that it does not get its vote back.
         let leavers = std::mem::take(&mut *group.leavers());
         self.healthy_since.retain(|id, _| !leavers.contains(id));
+
+        let mut member_ids = BTreeSet::new();
         for (id, peer) in metrics.membership_config.membership().nodes() {
             member_ids.insert(*id);
+
             let is_up = *id == group.id || membership.alive.contains(&peer.node());
             if is_up {
                 self.missing_since.remove(id);
             } else {
                 self.missing_since.entry(*id).or_insert(now);
             }
-            if *id == group.id || is_up && matched_index(metrics, *id) + Self::MAX_LAG >= last_index
-            {
+
+            let is_caught_up =
+                *id == group.id || matched_index(metrics, *id) + Self::MAX_LAG >= last_index;
+            if is_up && is_caught_up {
                 self.healthy_since.entry(*id).or_insert(now);
             } else {
                 self.healthy_since.remove(id);
             }
         }
+
         self.healthy_since.retain(|id, _| member_ids.contains(id));
         self.missing_since.retain(|id, _| member_ids.contains(id));
     }
@@ -382,31 +437,42 @@ impl VoterReconciler {
         metrics: &Metrics,
     ) -> Option<ChangeMembers<RaftId, RaftNode>> {
         let members = metrics.membership_config.membership();
+
         // A joint configuration remains if a former leader completed only the first step of a
-        // change of voters. Completes that change.
+        // change of voters. That change has to be completed first.
         if let [_, .., new_voters] = members.get_joint_config().as_slice() {
             return Some(ChangeMembers::ReplaceAllVoters(new_voters.clone()));
         }
+
         let membership = group.membership.borrow().clone();
         let voters: BTreeSet<RaftId> = members.voter_ids().collect();
         let nodes: BTreeMap<RaftId, NodeId> =
             members.nodes().map(|(id, peer)| (*id, peer.node())).collect();
+
+        // Learners are added and removed before any voter changes.
         if self.is_query_due()
             && let Some(newcomer) = self.find_learner(group, &nodes).await
         {
             return Some(ChangeMembers::AddNodes(BTreeMap::from([newcomer])));
         }
-        let is_gone =
-            |id: &RaftId| nodes.get(id).is_none_or(|node| self.is_gone(*id, *node, &membership));
-        let gone_learners: BTreeSet<RaftId> =
-            nodes.keys().filter(|id| is_gone(id) && !voters.contains(id)).copied().collect();
+
+        let mut gone_learners = BTreeSet::new();
+        for (&id, &node) in &nodes {
+            if !voters.contains(&id) && self.is_gone(id, node, &membership) {
+                gone_learners.insert(id);
+            }
+        }
         if !gone_learners.is_empty() {
             return Some(ChangeMembers::RemoveNodes(gone_learners));
         }
+
+        // A leader that has become an observer passes on its vote (G9).
         if !membership.may_vote(group.me) {
             group.leave(Self::CHANGE_TIMEOUT).await;
             return None;
         }
+
+        // Portable computers hand their votes to fixed ones as soon as possible.
         if let Some(fixed_voters) = self.fixed_voters(group, &membership, &nodes, &voters) {
             if fixed_voters.contains(&group.id) {
                 return Some(ChangeMembers::ReplaceAllVoters(fixed_voters));
@@ -414,6 +480,7 @@ impl VoterReconciler {
             group.resign_for(fixed_voters, Self::CHANGE_TIMEOUT).await;
             return None;
         }
+
         self.next_voters(group, &membership, &nodes, &voters)
     }
 
@@ -426,22 +493,43 @@ impl VoterReconciler {
         nodes: &BTreeMap<RaftId, NodeId>,
         voters: &BTreeSet<RaftId>,
     ) -> Option<BTreeSet<RaftId>> {
-        let is_portable = |node: &NodeId| membership.portable.contains(node);
-        if !voters.iter().filter_map(|id| nodes.get(id)).any(is_portable) {
+        let has_portable_voter = voters
+            .iter()
+            .filter_map(|id| nodes.get(id))
+            .any(|node| membership.portable.contains(node));
+        if !has_portable_voter {
             return None;
         }
 
         let probation = self.thresholds.borrow().probation.min(Self::SHORT_PROBATION);
-        let is_ready = |(id, node): &(&RaftId, &NodeId)| {
-            !is_portable(node)
-                && membership.may_vote(**node)
-                && !self.is_gone(**id, **node, membership)
-                && self.healthy_since.get(id).is_some_and(|since| since.elapsed() >= probation)
-        };
-        let mut ready: Vec<RaftId> = nodes.iter().filter(is_ready).map(|(id, _)| *id).collect();
+        let mut ready = Vec::new();
+        for (&id, &node) in nodes {
+            let is_eligible = !membership.portable.contains(&node)
+                && membership.may_vote(node)
+                && !self.is_gone(id, node, membership);
+            if is_eligible && self.is_healthy_for(id, probation) {
+                ready.push(id);
+            }
+        }
+        if ready.is_empty() {
+            return None;
+        }
+
+        // This leader comes first and the current voters next, so that as little as possible
+        // changes.
         ready.sort_by_key(|id| (*id != group.id, !voters.contains(id)));
         ready.truncate(voters_for(ready.len()));
-        (!ready.is_empty()).then(|| ready.into_iter().collect())
+        Some(ready.into_iter().collect())
+    }
+
+    /// Returns `true` if the member has been up with a complete log for at least `duration`.
+    fn is_healthy_for(&self, id: RaftId, duration: Duration) -> bool {
+        self.healthy_since.get(&id).is_some_and(|since| since.elapsed() >= duration)
+    }
+
+    /// Returns `true` if the member has been absent for at least `duration`.
+    fn is_missing_for(&self, id: RaftId, duration: Duration) -> bool {
+        self.missing_since.get(&id).is_some_and(|since| since.elapsed() >= duration)
     }
 
     /// Returns the next change of `voters`, if one is due. `nodes` lists voters and learners.
@@ -452,29 +540,28 @@ impl VoterReconciler {
         nodes: &BTreeMap<RaftId, NodeId>,
         voters: &BTreeSet<RaftId>,
     ) -> Option<ChangeMembers<RaftId, RaftNode>> {
-        let is_excluded = |id: &RaftId| {
-            let node = nodes.get(id).filter(|node| membership.may_vote(**node));
-            node.is_none_or(|node| self.is_gone(*id, *node, membership))
-        };
-        let now = Instant::now();
         let VoterThresholds { probation, absence } = *self.thresholds.borrow();
-        let has_lasted =
-            |since: Option<&Instant>, threshold| since.is_some_and(|at| now - *at >= threshold);
         let electorate = membership.electorate();
-        let mut spares: Vec<RaftId> = nodes
-            .keys()
-            .filter(|id| nodes.get(id).is_some_and(|node| electorate.contains(node)))
-            .filter(|id| !voters.contains(id) && !is_excluded(id))
-            .filter(|id| has_lasted(self.healthy_since.get(id), probation))
-            .copied()
-            .collect();
+        let is_excluded = |id: &RaftId| match nodes.get(id) {
+            Some(&node) => !membership.may_vote(node) || self.is_gone(*id, node, membership),
+            None => true,
+        };
+
+        let mut spares: Vec<RaftId> = Vec::new();
+        for (id, node) in nodes {
+            let is_candidate =
+                electorate.contains(node) && !voters.contains(id) && !is_excluded(id);
+            if is_candidate && self.is_healthy_for(*id, probation) {
+                spares.push(*id);
+            }
+        }
         // The longest uptime comes first.
         spares.sort_by_key(|id| self.healthy_since.get(id).copied());
-        let lost_voter = voters
-            .iter()
-            .find(|id| is_excluded(id) || has_lasted(self.missing_since.get(id), absence))
-            .copied();
+
+        let lost_voter =
+            voters.iter().copied().find(|id| is_excluded(id) || self.is_missing_for(*id, absence));
         let target_count = voters_for(electorate.len());
+
         let mut next_voters = voters.clone();
         match (lost_voter, spares.first()) {
             (Some(lost_voter), Some(spare)) => {
@@ -493,13 +580,18 @@ impl VoterReconciler {
             {
                 next_voters.extend(spares.iter().take(target_count - voters.len()));
             }
+            // Surplus voters are removed one at a time, and the leader stays.
             (None, _) if voters.len() > target_count => {
                 let surplus_voter = voters.iter().rev().find(|id| **id != group.id)?;
                 next_voters.remove(surplus_voter);
             }
             _ => {}
         }
-        (next_voters != *voters).then_some(ChangeMembers::ReplaceAllVoters(next_voters))
+
+        if next_voters == *voters {
+            return None;
+        }
+        Some(ChangeMembers::ReplaceAllVoters(next_voters))
     }
 
     /// Finds a live node outside the Raft group, which becomes a learner.
@@ -513,39 +605,47 @@ impl VoterReconciler {
         if is_full_query_due {
             self.next_full_query_at = now + Self::FULL_QUERY_INTERVAL;
         }
+
         let group_nodes: BTreeSet<NodeId> = nodes.values().copied().collect();
         let alive = group.membership.borrow().alive.clone();
-        for node in
-            alive.into_iter().filter(|node| is_full_query_due || !group_nodes.contains(node))
-        {
+        for node in alive {
+            // A full query includes the nodes in the group, which may have lost their store.
+            if group_nodes.contains(&node) && !is_full_query_due {
+                continue;
+            }
+
             let response =
                 group.calls.request(node, None, RaftRequest::Identify, Self::REQUEST_TIMEOUT).await;
             let Ok(RaftResponse::Identity { id, .. }) = response else { continue };
+
             self.reported_ids.insert(node, id);
             if !nodes.contains_key(&id) {
                 return Some((id, RaftNode::from(node)));
             }
         }
+
         None
     }
 
     /// Records when this node first sees each lease or renewal, by its monotonic clock.
     ///
-    /// A new leader continues from the times that it recorded as a follower. These are never
-    /// earlier than those of the old leader, so no lease expires too early.
+    /// A new leader continues from the times that it recorded as a follower. These times are never
+    /// earlier than the old leader's, so no lease expires too early.
     fn track_leases(&mut self, group: &RaftGroup) {
         let revision = *group.revision().borrow();
         if revision == self.checked_revision {
             return;
         }
         self.checked_revision = revision;
+
         let now = Instant::now();
         let (active_leases, _) =
             group.read_local(|state| state.coordination().leases().collect::<BTreeMap<_, _>>());
+
         let mut leases = group.leases();
         leases.retain(|lease, _| active_leases.contains_key(lease));
         for (lease, duration) in active_leases {
-            leases.entry(lease).or_insert((now, duration));
+            leases.entry(lease).or_insert(LeaseTime { renewed_at: now, duration });
         }
     }
 
@@ -556,23 +656,28 @@ impl VoterReconciler {
         if self.is_cleaned_up || metrics.current_leader.is_none() || group.applied() < index {
             return;
         }
-        let is_stale =
-            |holder: &LeaseHolder, since| holder.node == group.me && since <= startup_revision;
-        self.is_cleaned_up = !nodes_with_requests(group, is_stale).contains(&group.me)
-            || withdraw_requests_of(group, group.me, startup_revision).await;
+
+        let stale_nodes = nodes_with_requests(group, |holder, since| {
+            holder.node == group.me && since <= startup_revision
+        });
+        if stale_nodes.is_empty() {
+            self.is_cleaned_up = true;
+            return;
+        }
+
+        // After a failure, the next round tries again.
+        self.is_cleaned_up = withdraw_requests_of(group, group.me, startup_revision).await;
     }
 
     /// Withdraws the queued requests of nodes that are gone.
     async fn withdraw_lost_requests(&self, group: &RaftGroup, metrics: &Metrics) {
-        let now = Instant::now();
-        let is_gone = |id| {
-            self.missing_since
-                .get(id)
-                .is_some_and(|since| now.duration_since(*since) >= Self::WITHDRAW_DELAY)
-        };
-        let members = metrics.membership_config.membership().nodes();
-        let present_nodes = members.filter(|(id, _)| !is_gone(*id)).map(|(_, peer)| peer.node());
-        let present_nodes: BTreeSet<NodeId> = present_nodes.chain([group.me]).collect();
+        let mut present_nodes = BTreeSet::from([group.me]);
+        for (id, peer) in metrics.membership_config.membership().nodes() {
+            if !self.is_missing_for(*id, Self::WITHDRAW_DELAY) {
+                present_nodes.insert(peer.node());
+            }
+        }
+
         let revision = *group.revision().borrow();
         for node in nodes_with_requests(group, |holder, _| !present_nodes.contains(&holder.node)) {
             withdraw_requests_of(group, node, revision).await;
@@ -582,13 +687,15 @@ impl VoterReconciler {
     /// Proposes the end of each expired lease.
     async fn expire(group: &RaftGroup) {
         let now = Instant::now();
-        let is_expired = |(_, (since, duration)): &(&ActiveLease, &(Instant, Duration))| {
-            now.duration_since(*since) >= *duration
-        };
-        let expired_leases: Vec<ActiveLease> =
-            group.leases().iter().filter(is_expired).map(|(lease, _)| lease.clone()).collect();
-        // A lost node may have had a thousand exclusive agents, so one commit ends all their
-        // leases.
+        let expired_leases: Vec<ActiveLease> = group
+            .leases()
+            .iter()
+            .filter(|(_, time)| now.duration_since(time.renewed_at) >= time.duration)
+            .map(|(lease, _)| lease.clone())
+            .collect();
+
+        // A lost node may have had a thousand exclusive agents. The proposals run concurrently, so
+        // that one commit ends all their leases.
         let proposals =
             expired_leases.into_iter().map(|ActiveLease { lock, token, renewed }| async move {
                 let command = CoordinationCommand::Expire { lock, token, renewed };
@@ -596,7 +703,7 @@ impl VoterReconciler {
                     tracing::debug!(%error, "cannot commit the expiry of a lease");
                 }
             });
-        drop(futures::future::join_all(proposals).await);
+        futures::future::join_all(proposals).await;
     }
 }
 
@@ -606,26 +713,26 @@ fn nodes_with_requests(
     group: &RaftGroup,
     filter: impl Fn(&LeaseHolder, u64) -> bool,
 ) -> BTreeSet<NodeId> {
-    let reader = |state: &ClusterState| {
-        let requests =
-            state.coordination().waiting().filter(|(holder, since)| filter(holder, *since));
-        requests.map(|(holder, _)| holder.node).collect()
-    };
-    group.read_local(reader).0
+    let (nodes, _revision) = group.read_local(|state| {
+        state
+            .coordination()
+            .waiting()
+            .filter(|(holder, since)| filter(holder, *since))
+            .map(|(holder, _)| holder.node)
+            .collect()
+    });
+    nodes
 }
 
 /// Proposes to withdraw the requests that a node queued up to the revision `before`; returns `true`
 /// if applied.
 async fn withdraw_requests_of(group: &RaftGroup, node: NodeId, before: u64) -> bool {
-    let result = group
-        .propose(
-            CoordinationCommand::Depart { node, before },
-            None,
-            VoterReconciler::REQUEST_TIMEOUT,
-        )
-        .await;
-    if let Err(error) = &result {
-        tracing::debug!(%error, ?node, "cannot commit the expiry of a wait");
+    let command = CoordinationCommand::Depart { node, before };
+    match group.propose(command, None, VoterReconciler::REQUEST_TIMEOUT).await {
+        Ok(_) => true,
+        Err(error) => {
+            tracing::debug!(%error, ?node, "cannot commit the expiry of a wait");
+            false
+        }
     }
-    result.is_ok()
 }

@@ -1,5 +1,8 @@
 //! Journal file of an overlay: a snapshot of its state, followed by the entries applied since.
-//! Every write is synced.
+//!
+//! The *overlay* is the copy of the cluster state in which a node runs jobs while the only voter is
+//! lost. No other disk has its changes, so every write is synced. Each record carries a hash, which
+//! reveals a write that a power cut has torn.
 
 use std::{
     fs::{self, File, OpenOptions},
@@ -34,31 +37,37 @@ impl Journal {
     /// never acknowledged, and is dropped. A damaged file is quarantined, and its intact
     /// beginning is used.
     pub(super) fn open(path: &Path) -> io::Result<(Self, Option<Overlay>)> {
-        let bytes = fs::read(path);
-        let empty = Self { path: Some(path.to_owned()), ..Self::default() };
-        let bytes = match bytes {
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok((empty, None)),
+        let mut journal = Self { path: Some(path.to_owned()), ..Self::default() };
+        let bytes = match fs::read(path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok((journal, None)),
             bytes => bytes?,
         };
+
+        // The first record is the state, without which the entries are useless.
         let mut rest = bytes.as_slice();
         let quarantine_path = path.with_extension(format!("damaged-{}", clock::wall().0));
         let Some(mut overlay) = take_record::<Overlay>(&mut rest) else {
             fs::rename(path, &quarantine_path)?;
-            return Ok((Self { quarantine_path: Some(quarantine_path), ..empty }, None));
+            journal.quarantine_path = Some(quarantine_path);
+            return Ok((journal, None));
         };
-        let state_len = (bytes.len() - rest.len()) as u64;
+        journal.state_len = (bytes.len() - rest.len()) as u64;
+
         while let Some(entry) = take_record::<ProposalEntry>(&mut rest) {
             // The outcome was returned when the entry was first applied; the replay only restores
             // the state.
-            drop(overlay.apply(entry));
+            let _ = overlay.apply(entry);
         }
+        journal.len = (bytes.len() - rest.len()) as u64;
 
-        let mut journal = Self { state_len, len: (bytes.len() - rest.len()) as u64, ..empty };
+        // A power cut can tear only the last record, so a bad record before an intact one is
+        // damage.
         if has_later_entry(rest) {
             fs::write(&quarantine_path, &bytes)?;
             journal.replace(&overlay)?;
             journal.quarantine_path = Some(quarantine_path);
         }
+
         Ok((journal, Some(overlay)))
     }
 
@@ -68,38 +77,46 @@ impl Journal {
         let mut file = OpenOptions::new().write(true).open(self.path()?)?;
         file.set_len(self.len)?;
         file.seek(SeekFrom::End(0))?;
+
         if let Err(error) = file.write_all(&record).and_then(|()| file.sync_data()) {
             // Removes the partial record, because the caller takes an error to mean that nothing
             // changed.
-            return file.set_len(self.len).and(Err(error));
+            file.set_len(self.len)?;
+            return Err(error);
         }
+
         self.len += record.len() as u64;
         Ok(())
     }
 
     /// Returns `true` if the entries take more room than a new state would.
     pub(super) fn needs_compaction(&self) -> bool {
-        self.len - self.state_len > self.state_len.max(MIN_COMPACTION_BYTES)
+        let entries_len = self.len - self.state_len;
+        entries_len > self.state_len.max(MIN_COMPACTION_BYTES)
     }
 
     /// Replaces all content by a state, atomically.
     pub(super) fn replace(&mut self, overlay: &Overlay) -> io::Result<()> {
         let path = self.path()?.clone();
         let record = encode_record(overlay)?;
+
         let draft = path.with_extension("draft");
         let mut file = File::create(&draft)?;
         file.write_all(&record)?;
         file.sync_all()?;
         fs::rename(draft, &path)?;
-        (self.state_len, self.len) = (record.len() as u64, record.len() as u64);
-        path.parent().map_or(Ok(()), folder::sync)
+
+        // The lengths must describe the new file even if the sync of the folder fails.
+        self.state_len = record.len() as u64;
+        self.len = self.state_len;
+        sync_parent(&path)
     }
 
     /// Deletes the file.
     pub(super) fn remove(&self) -> io::Result<()> {
         let path = self.path()?;
         fs::remove_file(path)?;
-        path.parent().map_or(Ok(()), folder::sync)
+        sync_parent(path)
     }
 
     /// Makes all further writes fail, so that the next Raft group of the cluster can open the file.
@@ -112,6 +129,31 @@ impl Journal {
     }
 }
 
+/// Makes the rename or removal of the file at `path` durable.
+fn sync_parent(path: &Path) -> io::Result<()> {
+    match path.parent() {
+        Some(parent) => folder::sync(parent),
+        None => Ok(()),
+    }
+}
+
+/// Parts of a record whose hash has not been verified.
+struct RawRecord<'a> {
+    hash: &'a [u8; blake3::OUT_LEN],
+    value: &'a [u8],
+    /// Bytes that follow the record.
+    rest: &'a [u8],
+}
+
+/// Splits off the first record; `None` if `bytes` ends before the record does.
+fn split_record(bytes: &[u8]) -> Option<RawRecord<'_>> {
+    let (len, rest) = bytes.split_first_chunk()?;
+    let len = usize::try_from(u32::from_le_bytes(*len)).ok()?;
+    let (hash, rest) = rest.split_first_chunk::<{ blake3::OUT_LEN }>()?;
+    let (value, rest) = rest.split_at_checked(len)?;
+    Some(RawRecord { hash, value, rest })
+}
+
 /// Encodes a value as a record: length, hash, and the encoded value.
 fn encode_record(value: &impl Serialize) -> io::Result<Vec<u8>> {
     let bytes = wire::to_bytes(value).map_err(io::Error::other)?;
@@ -121,21 +163,21 @@ fn encode_record(value: &impl Serialize) -> io::Result<Vec<u8>> {
 
 /// Takes a record from the start of `bytes`; `None` unless it is intact.
 fn take_record<T: DeserializeOwned>(bytes: &mut &[u8]) -> Option<T> {
-    let (len, rest) = bytes.split_first_chunk()?;
-    let (hash, rest) = rest.split_first_chunk::<{ blake3::OUT_LEN }>()?;
-    let (value, rest) = rest.split_at_checked(usize::try_from(u32::from_le_bytes(*len)).ok()?)?;
-    let value = (blake3::hash(value) == *hash).then(|| wire::from_bytes(value).ok())??;
-    *bytes = rest;
+    let record = split_record(bytes)?;
+    if blake3::hash(record.value) != *record.hash {
+        return None;
+    }
+
+    let value = wire::from_bytes(record.value).ok()?;
+    *bytes = record.rest;
     Some(value)
 }
 
-/// Returns `true` if an intact entry follows the first record of `bytes`, which a power cut has
-/// therefore not torn.
+/// Returns `true` if an intact entry follows the first record of `bytes`.
 fn has_later_entry(bytes: &[u8]) -> bool {
-    let later = bytes.split_first_chunk().and_then(|(len, rest)| {
-        rest.get(blake3::OUT_LEN..)?.get(usize::try_from(u32::from_le_bytes(*len)).ok()?..)
-    });
-    later.is_some_and(|mut later| take_record::<ProposalEntry>(&mut later).is_some())
+    let Some(RawRecord { mut rest, .. }) = split_record(bytes) else { return false };
+
+    take_record::<ProposalEntry>(&mut rest).is_some()
 }
 
 #[cfg(test)]
