@@ -1,4 +1,8 @@
 //! Trees as tar archives, the form in which clients send and get files.
+//!
+//! An archive lists its files in any order, but a tree is built in the order of their paths. An
+//! archive is therefore read to its end first. Large files go straight into the store, while small
+//! files, which become part of the tree's pages, wait in a temporary buffer, the *spool*.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -30,6 +34,15 @@ const SPOOL_LEN: usize = 8 << 20;
 /// archive, but are read like other bytes.
 const MAX_HOLES_SIZE: u64 = 1 << 40;
 
+/// Archive that was read to its end, but is not a tree yet.
+struct ParsedArchive {
+    members: BTreeMap<TreePath, Member>,
+    /// Numbers of the members to which a hard link refers.
+    link_targets: BTreeSet<usize>,
+    /// Bytes of the small files.
+    spool: SpooledTempFile,
+}
+
 /// Entry of an archive that was read.
 #[derive(Clone, Debug)]
 struct Member {
@@ -56,62 +69,90 @@ impl ContentStore {
     /// See [`ContentError`]; [`ContentError::Path`] also for a device or a pipe.
     pub fn put_archive(&self, source: impl Read) -> Result<ContentId, ContentError> {
         let _guard = self.guard();
+        let archive = self.parse_archive(source)?;
+        self.build_archive_tree(archive)
+    }
+
+    /// Reads all entries of an archive, and stores the chunks of its large files.
+    fn parse_archive(&self, source: impl Read) -> Result<ParsedArchive, ContentError> {
         let mut archive = Archive::new(source);
         let mut spool = SpooledTempFile::new_in(SPOOL_LEN, &self.0.folder);
         let mut members = BTreeMap::<TreePath, Member>::new();
-        // Maps the number of each file with hard links to its first path in sorted order, once that
-        // is known.
-        let mut first_paths = BTreeMap::new();
+        let mut link_targets = BTreeSet::new();
         let mut holes_size = 0_u64;
-        for (number, member) in archive.entries()?.enumerate() {
-            let mut member = member?;
-            let kind = member.header().entry_type();
-            if kind.is_pax_global_extensions() {
+
+        for (number, entry) in archive.entries()?.enumerate() {
+            let mut entry = entry?;
+            let entry_type = entry.header().entry_type();
+            if entry_type.is_pax_global_extensions() {
                 continue;
             }
-            let path = TreePath::from_path(&member.path()?)?;
-            if kind.is_gnu_sparse() {
-                holes_size = holes_size.saturating_add(holes_of(&member)?);
+
+            let path = TreePath::from_path(&entry.path()?)?;
+            if entry_type.is_gnu_sparse() {
+                holes_size = holes_size.saturating_add(holes_of(&entry)?);
                 if holes_size > MAX_HOLES_SIZE {
                     let error = io::Error::other("the sparse files have more than 1 TiB of holes");
                     return Err(ContentError::from(error).at(&path.to_path()));
                 }
             }
-            let member = if kind.is_hard_link() {
-                let target = TreePath::from_path(&member.link_name()?.unwrap_or_default())?;
-                let first = members.get(&target).ok_or_else(|| target.to_error())?;
-                first_paths.insert(first.number, None);
-                first.clone()
+
+            let member = if entry_type.is_hard_link() {
+                let target_path = TreePath::from_path(&entry.link_name()?.unwrap_or_default())?;
+                let target = members.get(&target_path).ok_or_else(|| target_path.to_error())?;
+                link_targets.insert(target.number);
+                target.clone()
             } else {
-                let attributes = attributes(&mut member)?;
-                let kind =
-                    self.put_member(&mut member, &mut spool)?.ok_or_else(|| path.to_error())?;
+                let attributes = attributes(&mut entry)?;
+                let Some(kind) = self.put_member(&mut entry, &mut spool)? else {
+                    return Err(path.to_error());
+                };
                 Member { number, attributes, kind }
             };
             members.insert(path, member);
         }
+
         // Reads the padding after the last entry, so that the whole source is consumed.
         io::copy(&mut archive.into_inner(), &mut io::sink())?;
+
+        // An archive may list its top folder as `./`, but a tree has no entry for its root.
         members.remove(&TreePath::default());
+
+        Ok(ParsedArchive { members, link_targets, spool })
+    }
+
+    /// Stores the tree of an archive's members, and refuses paths that would leave the tree (O4).
+    fn build_archive_tree(&self, archive: ParsedArchive) -> Result<ContentId, ContentError> {
+        let ParsedArchive { members, link_targets, mut spool } = archive;
         let mut tree = TreeBuilder::new(self, Class::Cached);
         let mut check = PathCheck::default();
+        let mut first_paths = BTreeMap::<usize, TreePath>::new();
+
         for (path, Member { number, attributes, kind }) in members {
             let mut kind = kind.load(&mut spool)?;
-            if let (EntryKind::File { same_as, .. }, Some(first)) =
-                (&mut kind, first_paths.get_mut(&number))
+
+            // In a tree, hard links refer to the file's first path in sorted order, which need not
+            // be its first path in the archive.
+            if let EntryKind::File { same_as, .. } = &mut kind
+                && link_targets.contains(&number)
             {
-                same_as.clone_from(first);
-                first.get_or_insert_with(|| path.clone());
+                *same_as = first_paths.get(&number).cloned();
+                first_paths.entry(number).or_insert_with(|| path.clone());
             }
+
             // An archive may omit the entries of parent folders, which are then added with default
             // attributes.
-            let folders = check.missing_folders(&path).into_iter().map(Entry::folder);
-            for entry in folders.chain([Entry { path, attributes, kind }]) {
-                check.admit(&entry.path, entry.kind == EntryKind::Folder)?;
-                tree.push(entry, None)?;
+            for folder in check.missing_folders(&path) {
+                check.admit(&folder, true)?;
+                tree.push(Entry::folder(folder), None)?;
             }
+
+            check.admit(&path, kind == EntryKind::Folder)?;
+            tree.push(Entry { path, attributes, kind }, None)?;
         }
-        Ok(tree.finish(None, None)?.0.content)
+
+        let (stored, _leaves) = tree.finish(None, None)?;
+        Ok(stored.content)
     }
 
     /// Writes the files of a tree as a tar archive.
@@ -125,8 +166,8 @@ impl ContentStore {
         self.archive_path(id, Path::new(""), target)
     }
 
-    /// Writes `path` and everything below it as a tar archive, with the paths that they have in the tree.
-    /// An empty path stands for the whole tree.
+    /// Writes `path` and everything below it as a tar archive, with the paths that they have in the
+    /// tree. An empty path stands for the whole tree.
     ///
     /// # Errors
     ///
@@ -141,16 +182,20 @@ impl ContentStore {
         let _guard = self.guard();
         let mut archive = Builder::new(target);
         let mut archived_paths = BTreeSet::new();
+
         self.visit(id, &TreePath::from_path(path)?, OnDamage::Fail, |entry| {
-            self.append(&mut archive, &entry, &archived_paths).map_err(|error| {
-                let is_damaged = self
-                    .has_all(entry.references(), Class::Unknown)
-                    .is_ok_and(|is_complete| !is_complete);
-                if is_damaged { ContentError::Missing(id) } else { error }
-            })?;
+            if let Err(error) = self.append(&mut archive, &entry, &archived_paths) {
+                // A lost chunk comes back from `tar` as a plain I/O error, so the store is asked.
+                return match self.has_all(entry.references(), Class::Unknown) {
+                    Ok(false) => Err(ContentError::Missing(id)),
+                    _ => Err(error),
+                };
+            }
+
             archived_paths.insert(entry.path);
             Ok(())
         })?;
+
         archive.into_inner()?.flush()?;
         Ok(())
     }
@@ -164,17 +209,24 @@ impl ContentStore {
         archived_paths: &BTreeSet<TreePath>,
     ) -> Result<(), ContentError> {
         let Attributes { mode, modified, owner, extended } = &entry.attributes;
-        let key = |name: &Bytes| format!("{XATTR_PREFIX}{}", String::from_utf8_lossy(&name.0));
-        let records: Vec<_> = extended.iter().map(|(name, value)| (key(name), &*value.0)).collect();
+
+        // Extended attributes precede their entry as PAX records.
+        let mut records = Vec::new();
+        for (Bytes(name), Bytes(value)) in extended {
+            let key = format!("{XATTR_PREFIX}{}", String::from_utf8_lossy(name));
+            records.push((key, value.as_slice()));
+        }
         archive.append_pax_extensions(records.iter().map(|(key, value)| (key.as_str(), *value)))?;
+
+        let modified_seconds = modified.unwrap_or(0) / NANOS_PER_SECOND;
         let mut header = Header::new_gnu();
-        let path = entry.path.to_path();
         header.set_mode(*mode);
-        header
-            .set_mtime(u64::try_from(modified.unwrap_or(0) / NANOS_PER_SECOND).unwrap_or_default());
+        header.set_mtime(u64::try_from(modified_seconds).unwrap_or_default());
         header.set_uid(owner.map_or(0, |owner| owner.user.into()));
         header.set_gid(owner.map_or(0, |owner| owner.group.into()));
         header.set_size(0);
+
+        let path = entry.path.to_path();
         match &entry.kind {
             EntryKind::Folder => {
                 header.set_entry_type(EntryType::Directory);
@@ -193,6 +245,7 @@ impl ContentStore {
                 archive.append_data(&mut header, path, self.file(content)?)?;
             }
         }
+
         Ok(())
     }
 
@@ -207,13 +260,15 @@ impl ContentStore {
             return Ok(Some(MemberKind::Stored(EntryKind::Folder)));
         }
         if kind.is_symlink() {
-            let target = member.link_name_bytes().map(|target| Bytes(target.into_owned()));
-            return Ok(target.map(|target| MemberKind::Stored(EntryKind::Link { target })));
+            let Some(target) = member.link_name_bytes() else { return Ok(None) };
+            let link = EntryKind::Link { target: Bytes(target.into_owned()) };
+            return Ok(Some(MemberKind::Stored(link)));
         }
         if !(kind.is_file() || kind.is_contiguous() || kind.is_gnu_sparse()) {
             return Ok(None);
         }
-        Ok(Some(match self.put_file(member, Class::Cached)? {
+
+        let file = match self.put_file(member, Class::Cached)? {
             FileContent::Inline(Bytes(bytes)) => {
                 let offset = spool.stream_position()?;
                 spool.write_all(&bytes)?;
@@ -222,11 +277,14 @@ impl ContentStore {
             content @ FileContent::Parts(_) => {
                 MemberKind::Stored(EntryKind::File { content, same_as: None })
             }
-        }))
+        };
+
+        Ok(Some(file))
     }
 }
 
 impl MemberKind {
+    /// Converts the content for a tree, and reads a small file back from the spool.
     fn load(self, spool: &mut SpooledTempFile) -> io::Result<EntryKind> {
         match self {
             Self::Stored(kind) => Ok(kind),
@@ -252,11 +310,21 @@ fn attributes(member: &mut tar::Entry<'_, impl Read>) -> io::Result<Attributes> 
     if header.entry_type().is_symlink() {
         return Ok(Attributes { mode: 0o777, ..Attributes::default() });
     }
+
     let mode = header.mode()? & 0o7777;
     let modified =
         i64::try_from(header.mtime()?).unwrap_or_default().saturating_mul(NANOS_PER_SECOND);
+    let extended = extended_attributes(member)?;
+
+    Ok(Attributes { mode, modified: Some(modified), owner: None, extended })
+}
+
+/// Returns the extended attributes in the PAX records of an entry, in the order of their names.
+fn extended_attributes(member: &mut tar::Entry<'_, impl Read>) -> io::Result<Vec<(Bytes, Bytes)>> {
+    let Some(records) = member.pax_extensions()? else { return Ok(Vec::new()) };
+
     let mut extended = BTreeMap::new();
-    for record in member.pax_extensions()?.into_iter().flatten() {
+    for record in records {
         let Ok(record) = record else {
             tracing::warn!("attribute with a line break in an archive is left out");
             continue;
@@ -265,6 +333,6 @@ fn attributes(member: &mut tar::Entry<'_, impl Read>) -> io::Result<Attributes> 
             extended.insert(Bytes(name.to_vec()), Bytes(record.value_bytes().to_vec()));
         }
     }
-    let extended = extended.into_iter().collect();
-    Ok(Attributes { mode, modified: Some(modified), owner: None, extended })
+
+    Ok(extended.into_iter().collect())
 }

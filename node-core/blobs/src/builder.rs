@@ -14,6 +14,7 @@ use crate::{
     incremental::LARGE_FILE_SIZE,
     index::Class,
     page::{Attributes, Child, Entry, EntryKind, FileContent, Page, Part, PartList, Root},
+    path::Bytes,
     record::{RecordedLeaf, Totals},
     walk::Stamp,
 };
@@ -23,9 +24,13 @@ use crate::{
 const LEAF_SIZE: usize = 16 << 10;
 /// Maximum size of a leaf in bytes. A change that moves a boundary rewrites two or three leaves.
 const MAX_LEAF_SIZE: usize = 32 << 10;
-/// Number of items in an inner page: the minimum, the maximum, and the average above the minimum.
-/// An inner page has about 4 kB, and three levels cover a terabyte.
-const FAN_OUT: (usize, usize, u8) = (16, 256, 64);
+/// Minimum number of items in an inner page.
+const MIN_FAN_OUT: usize = 16;
+/// Maximum number of items in an inner page.
+const MAX_FAN_OUT: usize = 256;
+/// Average number of items in an inner page beyond the minimum. An inner page then has about 4 kB,
+/// and three levels cover a terabyte.
+const AVERAGE_EXTRA_ITEMS: u8 = 64;
 /// Maximum total length of the first paths in a branch, in bytes. A single path may have 4 kB.
 const MAX_BRANCH_SIZE: usize = 32 << 10;
 /// Maximum number of items that a root or a file entry lists directly. More items need a level of
@@ -37,10 +42,13 @@ const MAX_DIRECT_ITEMS: usize = 16;
 pub(crate) struct TreeBuilder<'a> {
     store: &'a ContentStore,
     class: Class,
+    /// Leaves that are complete.
     leaves: Vec<RecordedLeaf>,
-    /// Entries of the open leaf, their stamps, and their size in bytes.
+    /// Entries of the open leaf.
     entries: Vec<Entry>,
+    /// Stamp of each of `entries`, by which the next scan recognises an unchanged file.
     stamps: Vec<Option<Stamp>>,
+    /// Estimated size of the open leaf, in bytes.
     size: usize,
 }
 
@@ -67,10 +75,12 @@ impl<'a> TreeBuilder<'a> {
             let error = io::Error::other("its extended attributes have more than 128 KiB");
             return Err(ContentError::from(error).at(&entry.path.to_path()));
         }
+
         self.size += encoded_size(&entry);
         let is_last = ends_leaf(&entry, self.size);
         self.entries.push(entry);
         self.stamps.push(stamp);
+
         if is_last { self.close_leaf() } else { Ok(()) }
     }
 
@@ -81,40 +91,65 @@ impl<'a> TreeBuilder<'a> {
         folder: Option<Attributes>,
     ) -> Result<(StoredFolder, Vec<RecordedLeaf>), ContentError> {
         self.close_leaf()?;
-        let totals = self.leaves.iter().fold(Totals::default(), |sum, leaf| sum.add(leaf.totals));
+
+        // Levels of branches are added until the root can list the topmost level directly.
         let mut children: Vec<Child> = self.leaves.iter().map(|leaf| leaf.child.clone()).collect();
         let mut depth = 0;
         while children.len() > MAX_DIRECT_ITEMS {
-            let cut_key =
-                |child: &Child| (path_hash(child.first.as_bytes()), child.first.as_bytes().len());
-            let put_branch = |children: Vec<Child>| {
-                let first = children.first().map(|child| child.first.clone()).unwrap_or_default();
-                let id = self.store.put_page(&Page::Branch(children), self.class)?;
-                Ok(Child { id, first, has_references: true })
-            };
-            let branches = cut(children, cut_key).into_iter().map(put_branch);
-            (children, depth) = (branches.collect::<Result<_, ContentError>>()?, depth + 1);
+            children = self.put_branches(children)?;
+            depth += 1;
         }
-        let Totals { digest, size, files } = totals;
-        let digest = ContentId(blake3::hash(digest.map(u128::to_le_bytes).as_flattened()).into());
-        let root = Root { agent, folder, digest, size, files, depth, children };
-        Ok((self.store.put_root(root, self.class)?, self.leaves))
+
+        let totals =
+            self.leaves.iter().map(|leaf| leaf.totals).fold(Totals::default(), Totals::add);
+        let digest_halves = totals.digest.map(u128::to_le_bytes);
+        let digest = ContentId(blake3::hash(digest_halves.as_flattened()).into());
+        let root =
+            Root { agent, folder, digest, size: totals.size, files: totals.files, depth, children };
+
+        let stored = self.store.put_root(root, self.class)?;
+        Ok((stored, self.leaves))
     }
 
+    /// Stores one level of branches above `children`, and returns the references to them.
+    fn put_branches(&self, children: Vec<Child>) -> Result<Vec<Child>, ContentError> {
+        let pages = cut(children, |child| {
+            let path = child.first.as_bytes();
+            CutKey { hash: path_hash(path), path_len: path.len() }
+        });
+
+        let mut branches = Vec::new();
+        for page in pages {
+            let first = page.first().map(|child| child.first.clone()).unwrap_or_default();
+            let id = self.store.put_page(&Page::Branch(page), self.class)?;
+            branches.push(Child { id, first, has_references: true });
+        }
+
+        Ok(branches)
+    }
+
+    /// Stores the open leaf, unless it is empty, and begins the next leaf.
     fn close_leaf(&mut self) -> Result<(), ContentError> {
         let Some(first) = self.entries.first().map(|entry| entry.path.clone()) else {
             return Ok(());
         };
+
         let totals = Totals::from_entries(&self.entries);
         let is_closed = is_closed(&self.entries);
+
+        // A copy of the entries spares the next scan from reading large files again if the stored
+        // leaf has been deleted by then.
         let is_large = totals.size >= LARGE_FILE_SIZE && self.class == Class::Data;
-        let entries = is_large.then(|| self.entries.as_slice().into());
+        let entries = if is_large { Some(self.entries.as_slice().into()) } else { None };
+
         let page = Page::Leaf(mem::take(&mut self.entries));
         let has_references = !page.references().is_empty();
         let child = Child { id: self.store.put_page(&page, self.class)?, first, has_references };
+
         let stamps = mem::take(&mut self.stamps);
         self.leaves.push(RecordedLeaf { child, totals, is_closed, stamps, entries });
         self.size = 0;
+
         Ok(())
     }
 }
@@ -127,19 +162,24 @@ impl ContentStore {
         class: Class,
     ) -> Result<FileContent, ContentError> {
         // Such a file could be stored, but not read again.
-        let distinct_parts = || parts.iter().map(|part| part.id).collect::<BTreeSet<_>>().len();
-        if parts.len() > MAX_REPEATED_PARTS && parts.len() - distinct_parts() > MAX_REPEATED_PARTS {
+        if has_too_many_repeats(&parts) {
             return Err(io::Error::other("it has too many zeros or repeated parts").into());
         }
+
         let mut depth = 0;
         while parts.len() > MAX_DIRECT_ITEMS {
-            let put_section = |parts: Vec<Part>| {
-                let list = PartList { depth, parts };
-                Ok(Part { length: list.size(), id: self.put_page(&Page::Parts(list), class)? })
-            };
-            let sections = cut(parts, |part| (part.id.0, 0)).into_iter().map(put_section);
-            (parts, depth) = (sections.collect::<Result<_, ContentError>>()?, depth + 1);
+            let mut sections = Vec::new();
+            for page in cut(parts, |part| CutKey { hash: part.id.0, path_len: 0 }) {
+                let list = PartList { depth, parts: page };
+                let length = list.size();
+                let id = self.put_page(&Page::Parts(list), class)?;
+                sections.push(Part { id, length });
+            }
+
+            parts = sections;
+            depth += 1;
         }
+
         Ok(FileContent::Parts(PartList { depth, parts }))
     }
 
@@ -155,8 +195,19 @@ impl ContentStore {
         if bytes.len() > Self::MAX_OBJECT_LEN {
             return Err(io::Error::other("the attributes of a folder are too large").into());
         }
+
         self.put(&bytes, class)
     }
+}
+
+/// Returns `true` if more than `MAX_REPEATED_PARTS` of the parts repeat an earlier part.
+fn has_too_many_repeats(parts: &[Part]) -> bool {
+    if parts.len() <= MAX_REPEATED_PARTS {
+        return false;
+    }
+
+    let distinct: BTreeSet<ObjectId> = parts.iter().map(|part| part.id).collect();
+    parts.len() - distinct.len() > MAX_REPEATED_PARTS
 }
 
 /// Returns `true` if the last of these entries is a leaf boundary, so that the leaf would end there
@@ -170,8 +221,9 @@ pub(crate) fn is_closed(entries: &[Entry]) -> bool {
 fn ends_leaf(last: &Entry, leaf_size: usize) -> bool {
     // Skips the first byte of the hash, which `cut` uses for the boundaries of branches.
     let [_, low, high, ..] = path_hash(last.path.as_bytes());
-    leaf_size >= MAX_LEAF_SIZE
-        || usize::from(u16::from_le_bytes([low, high])) % LEAF_SIZE < encoded_size(last)
+    let draw = usize::from(u16::from_le_bytes([low, high])) % LEAF_SIZE;
+
+    leaf_size >= MAX_LEAF_SIZE || draw < encoded_size(last)
 }
 
 fn path_hash(path: &[u8]) -> [u8; 32] {
@@ -182,6 +234,7 @@ fn path_hash(path: &[u8]) -> [u8; 32] {
 fn encoded_size(entry: &Entry) -> usize {
     /// Approximate encoded size in bytes of one `Part`, and also of the fixed fields of an entry.
     const ITEM_SIZE: usize = 36;
+
     let content_size = match &entry.kind {
         EntryKind::Folder => 0,
         EntryKind::Link { target } => target.0.len(),
@@ -192,28 +245,46 @@ fn encoded_size(entry: &Entry) -> usize {
         EntryKind::File { same_as: Some(first), .. } => first.as_bytes().len(),
         EntryKind::File { .. } | EntryKind::Folder | EntryKind::Link { .. } => 0,
     };
-    let extended = entry.attributes.extended.iter();
-    let extended: usize = extended.map(|(name, value)| name.0.len() + value.0.len() + 4).sum();
-    ITEM_SIZE + entry.path.as_bytes().len() + content_size + link_size + extended
+    let extended_size: usize = entry
+        .attributes
+        .extended
+        .iter()
+        .map(|(Bytes(name), Bytes(value))| name.len() + value.len() + 4)
+        .sum();
+
+    ITEM_SIZE + entry.path.as_bytes().len() + content_size + link_size + extended_size
 }
 
-/// Splits `items` into pages at boundaries that their hashes determine. `key` returns the hash of
-/// an item, and the length of its path.
-fn cut<T>(items: Vec<T>, key: impl Fn(&T) -> ([u8; 32], usize)) -> Vec<Vec<T>> {
-    let (min, max, average) = FAN_OUT;
+/// Properties of an item that decide whether an inner page ends after it.
+struct CutKey {
+    hash: [u8; 32],
+    /// Length of the item's path in bytes; 0 for a part of a file.
+    path_len: usize,
+}
+
+/// Splits `items` into pages at boundaries that their hashes determine.
+fn cut<T>(items: Vec<T>, key: impl Fn(&T) -> CutKey) -> Vec<Vec<T>> {
     let mut pages = Vec::new();
     let mut page = Vec::new();
     let mut size = 0;
+
     for item in items {
-        let ([byte, ..], length) = key(&item);
+        let CutKey { hash: [first_byte, ..], path_len } = key(&item);
         page.push(item);
-        size += length;
-        let is_full = page.len() >= max || size >= MAX_BRANCH_SIZE && page.len() > 1;
-        if is_full || page.len() >= min && byte % average == 0 {
+        size += path_len;
+
+        // A full page has at least two items, so that each level is smaller than the level below.
+        let is_full = page.len() >= MAX_FAN_OUT || (size >= MAX_BRANCH_SIZE && page.len() > 1);
+        let is_boundary =
+            page.len() >= MIN_FAN_OUT && first_byte.is_multiple_of(AVERAGE_EXTRA_ITEMS);
+        if is_full || is_boundary {
             pages.push(mem::take(&mut page));
             size = 0;
         }
     }
-    pages.extend(Some(page).filter(|page| !page.is_empty()));
+
+    if !page.is_empty() {
+        pages.push(page);
+    }
     pages
 }

@@ -1,4 +1,8 @@
 //! Files of databases, which are valid only together.
+//!
+//! A user may restore a single file from a snapshot. That would corrupt a database whose other
+//! files stayed at a later state. This module recognises two such cases by the names of the files:
+//! a database with journals beside it, as in SQLite, and a folder that is one database as a whole.
 
 use std::{ffi::OsStr, path::Path};
 
@@ -23,22 +27,23 @@ impl ContentStore {
     ///
     /// [`ContentError::Missing`] if a page is not here, and I/O errors.
     pub fn file_group(&self, id: ContentId, path: &Path) -> Result<Vec<Vec<u8>>, ContentError> {
-        let own = TreePath::from_path(path)?;
-        let mut group = vec![own.clone()];
+        let requested = TreePath::from_path(path)?;
+        let mut group = vec![requested.as_bytes().to_vec()];
 
-        for database in own.database().into_iter().chain([own.clone()]) {
-            let file = self.plain_file(id, &database.to_path())?;
-            // The header would not do, because an encrypted database has none.
-            let may_be_database = file.is_some_and(|file| {
-                file.size.is_multiple_of(PAGE_SIZE) || file.path.extension().is_some()
-            });
-            if may_be_database {
-                let members = database.journals().into_iter().chain([database]);
-                group.extend(members.filter(|member| *member != own));
-                break;
+        // The path may name a journal, or the database itself.
+        let database = match requested.database() {
+            Some(database) if self.may_be_database_file(id, &database)? => database,
+            _ if self.may_be_database_file(id, &requested)? => requested.clone(),
+            _ => return Ok(group),
+        };
+
+        for member in database.journals().into_iter().chain([database]) {
+            if member != requested {
+                group.push(member.as_bytes().to_vec());
             }
         }
-        Ok(group.iter().map(|member| member.as_bytes().to_vec()).collect())
+
+        Ok(group)
     }
 
     /// Returns the outermost folder above `path` whose files form one database; an empty path for
@@ -63,9 +68,18 @@ impl ContentStore {
                 outermost = Some(folder);
             }
         }
+
         Ok(outermost)
     }
 
+    /// Guesses from its size and name whether a file is a database. Reading the header would not
+    /// do, because an encrypted database has none.
+    fn may_be_database_file(&self, id: ContentId, path: &TreePath) -> Result<bool, ContentError> {
+        let Some(file) = self.plain_file(id, &path.to_path())? else { return Ok(false) };
+        Ok(file.size.is_multiple_of(PAGE_SIZE) || file.path.extension().is_some())
+    }
+
+    /// Returns `true` if `folder` has a file that marks it as the folder of a database.
     fn is_database(&self, id: ContentId, folder: &Path) -> Result<bool, ContentError> {
         for mark in FOLDER_MARKS {
             if self.plain_file(id, &folder.join(mark))?.is_some() {
@@ -74,12 +88,15 @@ impl ContentStore {
         }
 
         // In LevelDB and RocksDB, `CURRENT` names a manifest, which lists the other files.
-        let is_manifest = |file: &FileInfo| {
-            let name = file.path.strip_prefix(folder).ok().and_then(Path::to_str);
-            name.is_some_and(|name| name.starts_with("MANIFEST-"))
-        };
-        Ok(self.plain_file(id, &folder.join("CURRENT"))?.is_some()
-            && self.list(id, folder)?.iter().any(is_manifest))
+        if self.plain_file(id, &folder.join("CURRENT"))?.is_none() {
+            return Ok(false);
+        }
+
+        let has_manifest = self.list(id, folder)?.iter().any(|file| {
+            let Ok(name) = file.path.strip_prefix(folder) else { return false };
+            name.to_str().is_some_and(|name| name.starts_with("MANIFEST-"))
+        });
+        Ok(has_manifest)
     }
 
     /// Returns the file at `path`; `None` for a folder, a link, or nothing.

@@ -1,4 +1,8 @@
 //! Platform-specific file operations: attributes, holes, clones and syncs.
+//!
+//! Scans and restores use the same functions and the same `Stat` on every system. The module `unix`
+//! implements them for Linux and macOS, and `other` for Windows. The few operations that only Linux
+//! offers are at the end of this file, with their fallbacks.
 
 mod handle;
 #[cfg(not(unix))]
@@ -76,6 +80,7 @@ impl Stat {
             kind if kind.is_symlink() => StatKind::Link,
             _ => StatKind::Special,
         };
+
         let size = metadata.len();
         let modified = modified(metadata);
         Self { kind, size, mode: mode(metadata), modified, inode: inode(metadata) }
@@ -102,13 +107,16 @@ pub(crate) fn sync_paths(folder: &Path, paths: &[PathBuf]) -> io::Result<()> {
     if paths.len() > MAX_SINGLE_SYNCS && cfg!(target_os = "linux") {
         return sync_volume(folder);
     }
+
     for path in paths.iter().map(PathBuf::as_path).chain([folder]) {
+        // Windows syncs a file only if it is open for writing.
         match File::options().read(true).write(cfg!(windows)).open(path) {
             // A file that cannot be opened is synced along with its whole volume.
             Err(error) if error.kind() == ErrorKind::PermissionDenied => sync_volume(folder)?,
             file => file?.sync_all()?,
         }
     }
+
     Ok(())
 }
 
@@ -133,17 +141,19 @@ mod linux {
         rustix::fs::fallocate(file, flags, offset, length).is_ok()
     }
 
-    /// Returns a nameless file in `folder` that shares the present blocks of `file` (a reflink); `None` if
-    /// the file system has no such clones.
+    /// Returns a nameless file in `folder` that shares the present blocks of `file` (a reflink);
+    /// `None` if the file system has no such clones.
     pub(crate) fn clone_file(file: &File, folder: &Path) -> Option<File> {
         let clone = tempfile::tempfile_in(folder).ok()?;
-        rustix::fs::ioctl_ficlone(&clone, file).is_ok().then_some(clone)
+        rustix::fs::ioctl_ficlone(&clone, file).ok()?;
+        Some(clone)
     }
 
     /// Asks the kernel to drop a file from its page cache.
     pub(crate) fn drop_cache(path: &Path) {
         if let Ok(file) = File::open(path) {
-            let _only_advice = rustix::fs::fadvise(file, 0, None, Advice::DontNeed);
+            // This is only advice, so a refusal does no harm.
+            let _ = rustix::fs::fadvise(file, 0, None, Advice::DontNeed);
         }
     }
 }

@@ -61,10 +61,12 @@ impl ContentError {
     /// Returns `true` if the quota or the disk has no room.
     #[must_use]
     pub fn is_full(&self) -> bool {
-        let is_full = |error: &io::Error| {
-            matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded)
-        };
-        matches!(self, Self::NoSpace { .. } | Self::Reserve { .. })
-            || matches!(self, Self::Io(error) if is_full(error))
+        match self {
+            Self::NoSpace { .. } | Self::Reserve { .. } => true,
+            Self::Io(error) => {
+                matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded)
+            }
+            _ => false,
+        }
     }
 }

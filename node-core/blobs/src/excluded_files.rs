@@ -1,5 +1,8 @@
 //! Moves the files that snapshots leave out between two folders of one volume.
 //!
+//! No snapshot can bring such files back, so they must be carried over when their folder is
+//! replaced.
+//!
 //! Each file or folder moves by one rename, so after a crash it is in one of the two folders, and
 //! another call completes the move.
 
@@ -44,6 +47,7 @@ struct UnlockedFolder {
 pub fn move_files(from: &Path, to: &Path, selection: &FileSelection) -> Result<bool, ContentError> {
     let mut source = UnlockedFolder::open(from)?;
     let mut target = UnlockedFolder::open(to)?;
+
     let mut paths = Vec::new();
     let mut is_complete = true;
     match selection {
@@ -54,15 +58,28 @@ pub fn move_files(from: &Path, to: &Path, selection: &FileSelection) -> Result<b
         }
     }
 
-    let result = paths.iter().try_for_each(|path| -> Result<(), ContentError> {
-        let with_path = |error| ContentError::Io(error).at(&from.join(path.to_path()));
-        is_complete &= move_entry(&mut source, &mut target, path).map_err(with_path)?;
-        Ok(())
-    });
-
+    // The subfolders get their former modes back even if a move has failed.
+    let all_moved = move_entries(&mut source, &mut target, &paths);
     target.finish()?;
     source.finish()?;
-    result.map(|()| is_complete)
+
+    Ok(all_moved? && is_complete)
+}
+
+/// Moves the entries at `paths`; returns `false` if the place of any of them is taken.
+fn move_entries(
+    source: &mut UnlockedFolder,
+    target: &mut UnlockedFolder,
+    paths: &[TreePath],
+) -> Result<bool, ContentError> {
+    let mut is_complete = true;
+    for path in paths {
+        is_complete &= move_entry(source, target, path).map_err(|error| {
+            ContentError::Io(error).at(&source.handle.path().join(path.to_path()))
+        })?;
+    }
+
+    Ok(is_complete)
 }
 
 /// Adds the outermost entries below `folder` that `target` lacks to `paths`. Returns `false` if the
@@ -74,18 +91,25 @@ fn find_absent(
     paths: &mut Vec<TreePath>,
 ) -> io::Result<bool> {
     let mut is_complete = true;
+
     // In reverse order a journal moves before its database, so that no crash separates the two.
     for (path, stat) in walk::list_folder(source, folder)?.into_iter().rev() {
         // The journal of another state of a database would corrupt that database.
-        let database = path.database().map(|database| target.find(&database)).transpose()?;
+        let target_has_database = match path.database() {
+            Some(database) => target.find(&database)?.is_some(),
+            None => false,
+        };
+        let is_stale_journal = stat.kind == StatKind::File && target_has_database;
+
         match target.find(&path)?.map(|present| present.kind) {
-            None if stat.kind != StatKind::File || database.flatten().is_none() => paths.push(path),
+            None if !is_stale_journal => paths.push(path),
             Some(StatKind::Folder) if stat.kind == StatKind::Folder => {
                 is_complete &= find_absent(source, target, &path, paths)?;
             }
-            Some(_) | None => is_complete = false,
+            _ => is_complete = false,
         }
     }
+
     Ok(is_complete)
 }
 
@@ -117,6 +141,7 @@ fn move_entry(
         Err(error) if error.kind() == ErrorKind::CrossesDevices => return Ok(false),
         result => result?,
     }
+
     Ok(true)
 }
 
@@ -133,35 +158,43 @@ impl UnlockedFolder {
         disk::set_mode_and_time(&place, stat.mode | 0o700, None)
     }
 
-    /// Unlocks a subfolder. A missing one is created like that of `source`, without files. Returns
-    /// `false` if a file is in the way.
+    /// Unlocks a subfolder. If it is missing, it is created empty, with the owner that it has in
+    /// `source`. Returns `false` if a file is in the way.
     fn copy_folder(&mut self, source: &FolderHandle, folder: &TreePath) -> io::Result<bool> {
-        match self.handle.find(folder)? {
-            Some(stat) if stat.kind == StatKind::Folder => self.unlock(folder)?,
-            None if self.copy_folder(source, &folder.parent())? => {
-                let stat = source.place(folder)?.stat()?;
-                let place = self.handle.place(folder)?;
-                let owner = stat.inode.map(|inode| inode.owner);
-                place.create_folder()?;
-                disk::set_owner_and_extended(
-                    &place,
-                    &Attributes { owner, ..Attributes::default() },
-                )?;
-                self.former.insert(folder.clone(), stat);
+        if let Some(present) = self.handle.find(folder)? {
+            if present.kind != StatKind::Folder {
+                return Ok(false);
             }
-            Some(_) | None => return Ok(false),
+            self.unlock(folder)?;
+            return Ok(true);
         }
+
+        if !self.copy_folder(source, &folder.parent())? {
+            return Ok(false);
+        }
+
+        let stat = source.place(folder)?.stat()?;
+        let place = self.handle.place(folder)?;
+        let owner = stat.inode.map(|inode| inode.owner);
+        place.create_folder()?;
+        disk::set_owner_and_extended(&place, &Attributes { owner, ..Attributes::default() })?;
+
+        // `finish` gives the new folder the mode and the time of the original.
+        self.former.insert(folder.clone(), stat);
+
         Ok(true)
     }
 
     /// Gives the changed subfolders their former modes and times, and syncs them.
     fn finish(self) -> io::Result<()> {
+        // Inner folders come first, because the former mode of a folder may forbid access to them.
         let mut paths = Vec::new();
         for (folder, stat) in self.former.iter().rev() {
             let place = self.handle.place(folder)?;
             disk::set_mode_and_time(&place, stat.mode, Some(stat.modified))?;
             paths.push(place.path);
         }
+
         if paths.is_empty() { Ok(()) } else { disk::sync_paths(self.handle.path(), &paths) }
     }
 }

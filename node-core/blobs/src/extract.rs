@@ -1,4 +1,6 @@
 //! Extraction of selected files from a tar archive.
+//!
+//! The files go straight into a folder, without passing through the content store.
 
 use std::{
     collections::BTreeSet,
@@ -10,8 +12,9 @@ use std::{
 use covey_os::folder;
 use tar::Archive;
 
-/// Writes the files and links of a tar archive that have one of the relative `paths` to the existing
-/// folder `target`, and syncs them. Returns their size in bytes. Reading ends with the last path.
+/// Writes the files and links of a tar archive that have one of the relative `paths` to the
+/// existing folder `target`, and syncs them. Returns their size in bytes. Reading ends with the
+/// last path.
 ///
 /// Listed folders are created if any file is, because a database needs even its empty ones.
 /// Paths that are not UTF-8 are always selected, because a list in JSON cannot name them.
@@ -27,21 +30,29 @@ pub fn extract_files(
 ) -> io::Result<u64> {
     let mut archive = Archive::new(source);
     let mut entries = archive.entries()?;
-    let mut folders = BTreeSet::new();
-    let mut empty_folders = Vec::new();
+    let mut folders_to_sync = BTreeSet::new();
+    let mut listed_folders = Vec::new();
     let mut size = 0_u64;
+
     while !paths.is_empty()
         && let Some(mut entry) = entries.next().transpose()?
     {
-        let is_name = |part: &Component<'_>| matches!(part, Component::Normal(_));
-        let path: PathBuf = entry.path()?.components().filter(is_name).collect();
-        let kind = entry.header().entry_type();
+        let path: PathBuf = entry
+            .path()?
+            .components()
+            .filter(|part| matches!(part, Component::Normal(_)))
+            .collect();
         let is_selected = paths.remove(&path) || path.to_str().is_none();
-        if is_selected && kind.is_dir() {
-            empty_folders.push(path);
+        if !is_selected {
             continue;
         }
-        if !is_selected || !(kind.is_file() || kind.is_symlink() || kind.is_hard_link()) {
+
+        let kind = entry.header().entry_type();
+        if kind.is_dir() {
+            listed_folders.push(path);
+            continue;
+        }
+        if !(kind.is_file() || kind.is_symlink() || kind.is_hard_link()) {
             continue;
         }
 
@@ -49,23 +60,37 @@ pub fn extract_files(
         if size > max_size {
             return Err(ErrorKind::StorageFull.into());
         }
+
         if entry.unpack_in(target)? && kind.is_file() {
             sync_file(&target.join(&path))?;
-            folders.extend(path.ancestors().skip(1).map(|parent| target.join(parent)));
+            folders_to_sync.extend(folders_above(&path, target));
         }
     }
 
-    if folders.is_empty() {
+    let has_written_file = !folders_to_sync.is_empty();
+    if !has_written_file {
         return Ok(size);
     }
-    for path in empty_folders {
-        if !path.ancestors().any(|parent| target.join(parent).is_symlink()) {
+
+    for path in listed_folders {
+        // An extracted link could lead out of `target`.
+        let is_behind_link = path.ancestors().any(|parent| target.join(parent).is_symlink());
+        if !is_behind_link {
             folder::create_private(&target.join(&path))?;
-            folders.extend(path.ancestors().skip(1).map(|parent| target.join(parent)));
+            folders_to_sync.extend(folders_above(&path, target));
         }
     }
-    folders.iter().try_for_each(|parent| folder::sync(parent))?;
+
+    for path in &folders_to_sync {
+        folder::sync(path)?;
+    }
+
     Ok(size)
+}
+
+/// Returns the folders from the parent of the relative `path` up to and including `target`.
+fn folders_above(path: &Path, target: &Path) -> Vec<PathBuf> {
+    path.ancestors().skip(1).map(|parent| target.join(parent)).collect()
 }
 
 /// Makes a file readable for this user, and syncs it.
@@ -77,6 +102,7 @@ fn sync_file(path: &Path) -> io::Result<()> {
         let mode = fs::metadata(path)?.permissions().mode();
         fs::set_permissions(path, fs::Permissions::from_mode(mode | 0o600))?;
     }
+
     File::options().write(true).open(path)?.sync_all()
 }
 

@@ -1,4 +1,8 @@
 //! Contents of files: cut into chunks, read from the store, and written to the disk.
+//!
+//! A small file is stored *inline*, in the leaf page that lists it. A larger file is a list of
+//! chunks, each of which is an object of the store. A long list is itself split into pages, called
+//! *sections*, on as many levels as it takes. A *part* is either a chunk or a section.
 
 use std::{
     collections::BTreeMap,
@@ -19,10 +23,11 @@ use crate::{
     tree::OnDamage,
 };
 
-/// Size of a chunk in bytes: minimum, average and maximum. Smaller chunks deduplicate better, and
-/// larger ones need fewer files and requests.
-pub(crate) const CHUNK_SIZE: (usize, usize, usize) =
-    (16 << 10, 64 << 10, ContentStore::MAX_OBJECT_LEN);
+/// Minimum size of a chunk in bytes. The maximum is the size limit of an object.
+const MIN_CHUNK_SIZE: usize = 16 << 10;
+/// Average size of a chunk in bytes. Smaller chunks deduplicate better, and larger ones need fewer
+/// files and requests.
+const AVERAGE_CHUNK_SIZE: usize = 64 << 10;
 /// Maximum size of a file that is stored inside its leaf, in bytes. A separate object would cost a
 /// disk block, a sync and a request.
 pub(crate) const MAX_INLINE: usize = 4 << 10;
@@ -55,7 +60,15 @@ pub(crate) struct FileReader<'a> {
     store: &'a ContentStore,
     /// Chunks that are not loaded yet.
     chunks: vec::IntoIter<PlacedChunk>,
+    /// Chunk that is being read.
     chunk: Cursor<Vec<u8>>,
+}
+
+/// Consecutive file system blocks that either all contain only zeros, or all contain data.
+struct BlockRun {
+    /// Length in bytes.
+    len: usize,
+    is_zero: bool,
 }
 
 impl ContentStore {
@@ -70,13 +83,15 @@ impl ContentStore {
             match entry.content() {
                 Some(FileContent::Inline(bytes)) => chunks.push(FileChunk::Inline(bytes.0.clone())),
                 Some(FileContent::Parts(list)) => {
-                    chunks
-                        .extend(self.chunks(list)?.iter().map(|chunk| FileChunk::Object(chunk.id)));
+                    for chunk in self.chunks(list)? {
+                        chunks.push(FileChunk::Object(chunk.id));
+                    }
                 }
                 None => {}
             }
             Ok(())
         })?;
+
         Ok(chunks)
     }
 
@@ -86,17 +101,19 @@ impl ContentStore {
         mut source: impl Read,
         class: Class,
     ) -> Result<FileContent, ContentError> {
+        // One byte beyond the limit shows that the file is too large to be inline.
         let mut head = Vec::with_capacity(MAX_INLINE + 1);
         source.by_ref().take(MAX_INLINE as u64 + 1).read_to_end(&mut head)?;
         if head.len() <= MAX_INLINE {
             return Ok(FileContent::Inline(Bytes(head)));
         }
-        let (min, average, max) = CHUNK_SIZE;
+
         let mut parts = Vec::new();
-        for chunk in StreamCDC::new(head.as_slice().chain(source), min, average, max) {
+        for chunk in cut_into_chunks(head.as_slice().chain(source)) {
             let bytes = chunk.map_err(io::Error::from)?.data;
             parts.push(Part { id: self.put(&bytes, class)?, length: bytes.len() as u64 });
         }
+
         self.put_parts(parts, class)
     }
 
@@ -104,30 +121,47 @@ impl ContentStore {
     pub(crate) fn chunks(&self, list: &PartList) -> Result<Vec<PlacedChunk>, ContentError> {
         let mut parts = list.parts.clone();
         for _ in 0..list.depth {
-            let mut sections = BTreeMap::<ObjectId, Vec<Part>>::new();
-            let mut repeated_parts = 0;
-            for part in &parts {
-                if let Some(section) = sections.get(&part.id) {
-                    repeated_parts += section.len();
-                    if repeated_parts > MAX_REPEATED_PARTS {
-                        return Err(ContentError::Corrupt(part.id));
-                    }
-                } else if let Some(Page::Parts(section)) = self.page(&part.id)? {
-                    sections.insert(part.id, section.parts);
-                } else {
-                    return Err(ContentError::Corrupt(part.id));
-                }
-            }
-            parts =
-                parts.iter().filter_map(|part| sections.get(&part.id)).flatten().copied().collect();
+            parts = self.expand_sections(&parts)?;
         }
-        let mut end = 0_u64;
-        let assign_offset = |Part { id, length }| {
-            let offset = end;
-            end = end.saturating_add(length);
-            PlacedChunk { offset, length, id }
-        };
-        Ok(parts.into_iter().map(assign_offset).collect())
+
+        let mut chunks = Vec::with_capacity(parts.len());
+        let mut offset = 0_u64;
+        for Part { id, length } in parts {
+            chunks.push(PlacedChunk { offset, length, id });
+            offset = offset.saturating_add(length);
+        }
+
+        Ok(chunks)
+    }
+
+    /// Descends one level: replaces each section by the parts that it lists.
+    fn expand_sections(&self, sections: &[Part]) -> Result<Vec<Part>, ContentError> {
+        // Repetitions are counted before anything is expanded, because they could fill the memory.
+        let mut loaded = BTreeMap::<ObjectId, Vec<Part>>::new();
+        let mut repeated_parts = 0;
+        for section in sections {
+            if let Some(parts) = loaded.get(&section.id) {
+                repeated_parts += parts.len();
+                if repeated_parts > MAX_REPEATED_PARTS {
+                    return Err(ContentError::Corrupt(section.id));
+                }
+                continue;
+            }
+
+            let Some(Page::Parts(list)) = self.page(&section.id)? else {
+                return Err(ContentError::Corrupt(section.id));
+            };
+            loaded.insert(section.id, list.parts);
+        }
+
+        let mut expanded = Vec::new();
+        for section in sections {
+            if let Some(parts) = loaded.get(&section.id) {
+                expanded.extend_from_slice(parts);
+            }
+        }
+
+        Ok(expanded)
     }
 
     /// Returns a reader of a file.
@@ -153,14 +187,16 @@ impl ContentStore {
             }
             FileContent::Parts(list) => {
                 self.write_chunks(&self.chunks(list)?, file, Some(path))?;
+                // Zeros at the end were skipped, so the file may still be too short.
                 Ok(file.set_len(list.size())?)
             }
         }
     }
 
-    /// Writes chunks to their places in `file`. Blocks of zeros become holes: a
-    /// sparse file, such as the disk of a virtual machine, may be larger than the disk of this node.
-    /// With the `path` of the file, the reserve of its disk stays free.
+    /// Writes chunks to their offsets in `file`. Blocks of zeros become holes, because a sparse
+    /// file, such as the disk of a virtual machine, may be larger than the disk of this node.
+    ///
+    /// If the `path` of the file is given, the writes leave the reserve of its disk free.
     pub(crate) fn write_chunks(
         &self,
         chunks: &[PlacedChunk],
@@ -169,35 +205,48 @@ impl ContentStore {
     ) -> Result<(), ContentError> {
         let old_length = file.metadata()?.len();
         let mut previous_chunk = None;
+
         for chunk in chunks {
             // A long range of zeros repeats the same chunk, which is then loaded only once.
             let bytes = match previous_chunk.take() {
                 Some((id, bytes)) if id == chunk.id => bytes,
-                Some(_) | None => self.chunk(chunk)?,
+                _ => self.chunk(chunk)?,
             };
+
             let mut offset = chunk.offset;
-            for (run, is_zero) in split_into_runs(&bytes, offset) {
-                let length = run.len() as u64;
+            let mut rest = bytes.as_slice();
+            for run in split_into_runs(&bytes, offset) {
+                let run_bytes = rest.split_off(..run.len).unwrap_or_default();
+                let length = run.len as u64;
+
                 // Zeros beyond the old end of the file are skipped, which leaves a hole. Earlier
                 // zeros are written only if no hole can be punched.
-                if !is_zero || offset < old_length && !disk::punch_hole(file, offset, length) {
-                    if let Some(path) = path.filter(|_| offset + length > old_length) {
+                let is_hole =
+                    run.is_zero && (offset >= old_length || disk::punch_hole(file, offset, length));
+                if !is_hole {
+                    if let Some(path) = path
+                        && offset + length > old_length
+                    {
                         self.make_room_at(path, length)?;
                     }
                     file.seek(SeekFrom::Start(offset))?;
-                    file.write_all(run)?;
+                    file.write_all(run_bytes)?;
                 }
                 offset += length;
             }
+
             previous_chunk = Some((chunk.id, bytes));
         }
+
         Ok(())
     }
 
     /// Returns the bytes of a chunk.
     pub(crate) fn chunk(&self, chunk: &PlacedChunk) -> Result<Vec<u8>, ContentError> {
-        let bytes = self.object(&chunk.id)?.filter(|bytes| bytes.len() as u64 == chunk.length);
-        bytes.ok_or(ContentError::Corrupt(chunk.id))
+        match self.object(&chunk.id)? {
+            Some(bytes) if bytes.len() as u64 == chunk.length => Ok(bytes),
+            _ => Err(ContentError::Corrupt(chunk.id)),
+        }
     }
 }
 
@@ -208,26 +257,32 @@ impl Read for FileReader<'_> {
             if count > 0 || buffer.is_empty() {
                 return Ok(count);
             }
+
             let Some(next) = self.chunks.next() else { return Ok(0) };
             self.chunk = Cursor::new(self.store.chunk(&next).map_err(io::Error::other)?);
         }
     }
 }
 
-/// Splits `bytes`, which start at `offset` in a file, into runs of file system blocks. Each run
-/// comes with `true` if it contains only zeros.
-fn split_into_runs(bytes: &[u8], offset: u64) -> Vec<(&[u8], bool)> {
+/// Returns an iterator over the content-defined chunks of `source`.
+pub(crate) fn cut_into_chunks<R: Read>(source: R) -> StreamCDC<R> {
+    StreamCDC::new(source, MIN_CHUNK_SIZE, AVERAGE_CHUNK_SIZE, ContentStore::MAX_OBJECT_LEN)
+}
+
+/// Splits `bytes`, which start at `offset` in a file, into alternating runs of zeros and of data.
+fn split_into_runs(bytes: &[u8], offset: u64) -> Vec<BlockRun> {
+    // A chunk may start in the middle of a block, so its first block may be short.
     let offset_in_block = usize::try_from(offset % ZEROS.len() as u64).unwrap_or_default();
     let (first, remainder) = bytes.split_at((ZEROS.len() - offset_in_block).min(bytes.len()));
-    let mut lengths: Vec<(usize, bool)> = Vec::new();
+
+    let mut runs = Vec::<BlockRun>::new();
     for block in [first].into_iter().chain(remainder.chunks(ZEROS.len())) {
         let is_zero = ZEROS.starts_with(block);
-        match lengths.last_mut() {
-            Some((length, was_zero)) if *was_zero == is_zero => *length += block.len(),
-            Some(_) | None => lengths.push((block.len(), is_zero)),
+        match runs.last_mut() {
+            Some(run) if run.is_zero == is_zero => run.len += block.len(),
+            _ => runs.push(BlockRun { len: block.len(), is_zero }),
         }
     }
-    let mut rest = bytes;
-    let take = |(length, is_zero)| (rest.split_off(..length).unwrap_or_default(), is_zero);
-    lengths.into_iter().map(take).collect()
+
+    runs
 }

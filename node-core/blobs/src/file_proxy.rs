@@ -1,10 +1,13 @@
-//! Proxy for files that the user of the node may not access: those that containers write under other
-//! user ids.
+//! Proxy for files that the user of the node may not access, because containers wrote them under
+//! other user ids.
 //!
-//! The proxy is a process with the rights of `root` over one folder and all below it. It lists
-//! folders, passes open files, moves files, and changes owners. Owners are the ids in its user
-//! namespace, which is that of the containers, so they mean the same under an engine with and
-//! without root. It reaches [other files](crate::OutsideFiles) only through a folder that the node sends.
+//! The proxy is a process with the rights of `root` over one folder and everything below it. It
+//! lists folders, passes open files, moves files, and changes owners. It reaches
+//! [other files](crate::OutsideFiles) only through an open folder that the node sends. This file
+//! has the node's side and the messages; the module `server` has the proxy's side.
+//!
+//! The proxy shares the user namespace of the containers. The ids of owners therefore mean the same
+//! whether or not the container engine runs as `root`.
 
 #[cfg_attr(target_os = "linux", path = "file_proxy/channel.rs")]
 #[cfg_attr(not(target_os = "linux"), path = "file_proxy/no_channel.rs")]
@@ -41,6 +44,7 @@ use crate::{
 #[derive(Clone, Debug)]
 pub struct FileProxy {
     root: PathBuf,
+    /// Idle connection; the proxy ends when it closes.
     _lifeline: Arc<Channel>,
 }
 
@@ -48,17 +52,24 @@ pub struct FileProxy {
 #[derive(Debug)]
 pub(crate) struct ProxySession {
     channel: Channel,
+    /// Canonical path of the folder, which is sent with every request.
     folder: Bytes,
 }
 
 /// Operation on the folder whose absolute path is sent with it.
 #[derive(Debug, Serialize, Deserialize)]
 enum Request {
+    /// Lists all files that match none of the glob patterns.
     Walk { exclude: Vec<String> },
+    /// Opens an entry for reading.
     Open { path: TreePath, kind: StatKind },
+    /// Gives each of the files its owner.
     SetOwners(Vec<(TreePath, FileOwner)>),
+    /// Gives all files to the user of the node.
     Reclaim,
+    /// Moves files into the folder with the canonical path `to`.
     Move { to: Bytes, selection: FileSelection },
+    /// Works on files elsewhere on the computer, whose open root folder is sent along.
     Outside(OutsideRequest),
 }
 
@@ -75,6 +86,7 @@ pub(crate) enum Response {
         extended: Vec<(Bytes, Bytes)>,
         target: Option<Bytes>,
     },
+    /// The entry to open no longer exists.
     Vanished,
     Done,
     Failed(String),
@@ -123,12 +135,16 @@ impl FileProxy {
         folder: &Path,
     ) -> Result<(), ContentError> {
         let _guard = store.guard();
+
         let mut owners = Vec::new();
         store.visit(id, &TreePath::default(), OnDamage::Fail, |entry| {
-            let owner = entry.attributes.owner.filter(|_| !entry.path.parent().is_root());
-            owners.extend(owner.map(|owner| (entry.path, owner)));
+            let is_direct_entry = entry.path.parent().is_root();
+            if !is_direct_entry && let Some(owner) = entry.attributes.owner {
+                owners.push((entry.path, owner));
+            }
             Ok(())
         })?;
+
         self.session(folder)?.call(&Request::SetOwners(owners))?;
         Ok(())
     }
@@ -154,9 +170,11 @@ impl FileProxy {
         self.session(&self.root)
     }
 
+    /// Opens a connection for requests about `folder`.
     pub(crate) fn session(&self, folder: &Path) -> io::Result<ProxySession> {
         let folder = Bytes(fs::canonicalize(folder)?.into_os_string().into_encoded_bytes());
-        Ok(ProxySession { channel: Channel::connect(&self.root).map_err(proxy_error)?, folder })
+        let channel = Channel::connect(&self.root).map_err(proxy_error)?;
+        Ok(ProxySession { channel, folder })
     }
 }
 
@@ -174,8 +192,11 @@ impl ProxySession {
         if folder != handle.root().stat()?.id() {
             return Err(proxy_error("it sees a different folder at the same path"));
         }
-        let entries = files.into_iter();
-        Ok(entries.map(|(path, stat, same_as)| DiskEntry::new(path, stat, same_as)).collect())
+
+        Ok(files
+            .into_iter()
+            .map(|(path, stat, same_as)| DiskEntry::new(path, stat, same_as))
+            .collect())
     }
 
     /// Opens a file, as [`OpenEntry::open`] does.
@@ -197,6 +218,7 @@ impl ProxySession {
         self.exchange(request, None)
     }
 
+    /// Sends a request, and returns the response with the open file that came with it, if any.
     fn exchange(
         &self,
         request: &Request,
@@ -204,11 +226,13 @@ impl ProxySession {
     ) -> io::Result<(Response, Option<File>)> {
         let bytes = wire::to_bytes(&(&self.folder, request)).map_err(proxy_error)?;
         self.channel.send(&bytes, root).map_err(proxy_error)?;
+
         let (bytes, file) = self.channel.receive().map_err(proxy_error)?;
         let response: Response = wire::from_bytes(&bytes).map_err(proxy_error)?;
         if let Response::Failed(error) = response {
             return Err(io::Error::other(error));
         }
+
         Ok((response, file))
     }
 }
@@ -226,16 +250,19 @@ impl Response {
 
     /// Reverses [`Self::opened`]; fails with `NotFound` if the entry has vanished.
     pub(crate) fn into_entry(self, kind: StatKind, file: Option<File>) -> io::Result<OpenEntry> {
-        let Self::Opened { extended, target } = self else {
-            let has_vanished = matches!(self, Self::Vanished);
-            return Err(if has_vanished { ErrorKind::NotFound.into() } else { no_file() });
+        let (extended, target) = match self {
+            Self::Opened { extended, target } => (extended, target),
+            Self::Vanished => return Err(ErrorKind::NotFound.into()),
+            _ => return Err(no_file()),
         };
-        let source = match (kind, file, target) {
-            (StatKind::Folder, ..) => Source::Folder,
-            (StatKind::File, Some(file), _) => Source::File(file),
-            (StatKind::Link, _, Some(target)) => Source::Link(target),
-            (StatKind::File | StatKind::Link | StatKind::Special, ..) => return Err(no_file()),
+
+        let source = match kind {
+            StatKind::Folder => Source::Folder,
+            StatKind::File => Source::File(file.ok_or_else(no_file)?),
+            StatKind::Link => Source::Link(target.ok_or_else(no_file)?),
+            StatKind::Special => return Err(no_file()),
         };
+
         Ok(OpenEntry { extended, source })
     }
 }

@@ -1,4 +1,9 @@
-//! Changes the places of a data folder from one tree to another, by writing only their differences.
+//! Restores the places of a data folder, by writing only the differences between two trees.
+//!
+//! A *place* is a folder or file elsewhere on the computer that counts as part of a data folder. It
+//! is changed where it lies, from the *present* tree, which the caller has just scanned, to the
+//! *target* tree. Obsolete entries are deleted first, then new and changed entries are written.
+//! Files that the present tree lacks are never deleted or overwritten (O6).
 
 mod entries;
 mod foreign;
@@ -38,10 +43,12 @@ pub struct PlaceUpdate<'a> {
     pub store: &'a ContentStore,
     pub files: &'a OutsideFiles,
     pub places: &'a [OutsidePlace],
-    /// Tree of the latest scan. Only files that it has, and that are unchanged since, are deleted or
-    /// overwritten.
+    /// Tree of the latest scan. A file is deleted or overwritten only if it is in this tree, and
+    /// has not changed since.
     pub present: ContentId,
+    /// Tree that the places should match afterwards.
     pub target: ContentId,
+    /// Origin of `target`.
     pub origin: TreeOrigin,
     /// Patterns of files that `target` lacks because it leaves them out.
     pub exclude: &'a [String],
@@ -60,6 +67,7 @@ pub enum TreeOrigin {
 struct PlaceWriter<'a> {
     update: &'a PlaceUpdate<'a>,
     place: &'a OutsidePlace,
+    /// Called before each step; an error stops the update.
     proceed: &'a dyn Fn() -> io::Result<()>,
 }
 
@@ -73,9 +81,11 @@ impl PlaceUpdate<'_> {
         let _guard = self.store.guard();
         self.store.complete_root(self.target)?;
 
+        // Places on the same disk share its free space.
         let mut growth_by_device = BTreeMap::<_, u64>::new();
         for place in self.written_places()? {
-            let growth = growth_by_device.entry(place.probe.id.map(|id| id.device)).or_default();
+            let device = place.probe.id.map(|id| id.device);
+            let growth = growth_by_device.entry(device).or_default();
             *growth = growth.saturating_add(self.growth(place)?);
 
             let needed = growth.saturating_add(volume::MIN_FREE_BYTES);
@@ -87,6 +97,7 @@ impl PlaceUpdate<'_> {
                 )));
             }
         }
+
         Ok(())
     }
 
@@ -109,31 +120,31 @@ impl PlaceUpdate<'_> {
     /// See [`ContentError`]. The places are then partly changed, and need a new scan.
     pub fn write(&self, proceed: &dyn Fn() -> io::Result<()>) -> Result<(), ContentError> {
         let _guard = self.store.guard();
+
         for place in self.written_places()? {
             let writer = PlaceWriter { update: self, place, proceed };
-            let result = writer.remove_obsolete().and_then(|()| writer.write_changed());
-            result.map_err(|error| self.store.attribute_to_damage(self.target, error))?;
+            writer
+                .remove_obsolete()
+                .and_then(|()| writer.write_changed())
+                .map_err(|error| self.store.attribute_to_damage(self.target, error))?;
 
             proceed()?;
             self.files.operate(place, PlaceOperation::Sync)?;
         }
+
         Ok(())
     }
 
-    /// Returns the writable places that the target has; fails if it has one as another kind of entry.
+    /// Returns the writable places that the target has. Fails if the target has another kind of
+    /// entry at the path of a place.
     fn written_places(&self) -> Result<Vec<&OutsidePlace>, ContentError> {
         let mut places = Vec::new();
         for place in self.places {
-            let kind_at = |path: &TreePath| {
-                let entry = self.store.entry_at(self.target, path)?;
-                Ok::<_, ContentError>(entry.map_or(PathKind::Missing, |entry| match entry.kind {
-                    EntryKind::Folder => PathKind::Folder,
-                    EntryKind::File { .. } => PathKind::File,
-                    EntryKind::Link { .. } => PathKind::Special,
-                }))
-            };
+            let parent_kind = self.kind_in_target(&place.key.parent())?;
+            let own_kind = self.kind_in_target(&place.key)?;
 
-            match (kind_at(&place.key.parent())?, kind_at(&place.key)?) {
+            match (parent_kind, own_kind) {
+                // A place that the target lacks stays as it is.
                 (PathKind::Missing | PathKind::Folder, PathKind::Missing) => {}
                 (PathKind::Folder, _) if !place.is_writable() => {}
                 (PathKind::Folder, kind) if kind == place.probe.kind => places.push(place),
@@ -145,12 +156,28 @@ impl PlaceUpdate<'_> {
                 }
             }
         }
+
         Ok(places)
+    }
+
+    /// Returns the kind of the target's entry at `path`.
+    fn kind_in_target(&self, path: &TreePath) -> Result<PathKind, ContentError> {
+        let Some(entry) = self.store.entry_at(self.target, path)? else {
+            return Ok(PathKind::Missing);
+        };
+
+        Ok(match entry.kind {
+            EntryKind::Folder => PathKind::Folder,
+            EntryKind::File { .. } => PathKind::File,
+            EntryKind::Link { .. } => PathKind::Special,
+        })
     }
 
     /// Returns the most bytes by which a place grows during the update.
     fn growth(&self, place: &OutsidePlace) -> Result<u64, ContentError> {
-        let (mut added, mut freed) = (0_u64, 0_u64);
+        let mut added = 0_u64;
+        let mut freed = 0_u64;
+
         self.store.visit_differences([self.present, self.target], &place.key, |path, old, new| {
             if let Some(point) = place.mount_at(path)
                 && new.is_some_and(|new| new.size() > 0)
@@ -162,12 +189,18 @@ impl PlaceUpdate<'_> {
             }
 
             if place.may_write(path) {
-                let (old_size, new_size) = (self.allocated(old)?, self.allocated(new)?);
+let old_size = self.allocated(old)?;
+let new_size = self.allocated(new)?;
                 added = added.saturating_add(new_size.saturating_sub(old_size));
-                freed = freed.saturating_add(if new.is_none() { old_size } else { 0 });
+
+// Deletions precede all writes, whereas a file may shrink too late to make room.
+if new.is_none() {
+freed = freed.saturating_add(old_size);
+}
             }
             Ok(())
         })?;
+
         Ok(added.saturating_sub(freed))
     }
 
@@ -176,8 +209,13 @@ impl PlaceUpdate<'_> {
         match entry.map(|entry| &entry.kind) {
             None | Some(EntryKind::File { same_as: Some(_), .. }) => Ok(0),
             Some(EntryKind::File { content: FileContent::Parts(list), .. }) => {
-                let chunks = self.store.chunks(list)?.into_iter().filter(|it| it.id != *ZERO_CHUNK);
-                Ok(chunks.map(|chunk| chunk.length).fold(BLOCK_SIZE, u64::saturating_add))
+                let mut size = BLOCK_SIZE;
+                for chunk in self.store.chunks(list)? {
+                    if chunk.id != *ZERO_CHUNK {
+                        size = size.saturating_add(chunk.length);
+                    }
+                }
+                Ok(size)
             }
             Some(_) => Ok(BLOCK_SIZE),
         }
@@ -188,32 +226,36 @@ impl PlaceWriter<'_> {
     /// Deletes the entries that the target lacks or replaces. This comes first, to make room.
     fn remove_obsolete(&self) -> Result<(), ContentError> {
         let exclusions = Exclusions::parse(self.update.exclude)?;
-        // A stale journal would corrupt its restored database.
-        let is_left_out = |path: &TreePath| {
-            exclusions.covers(path) && path.database().is_none_or(|it| exclusions.covers(&it))
-        };
 
         let mut obsolete = Vec::new();
         self.visit(|path, old, new| {
-            if let Some(old) = old
-                && !new.map_or_else(|| is_left_out(path), |new| self.keeps_inode(old, new))
-            {
+            let Some(old) = old else { return Ok(()) };
+
+            let stays = match new {
+                Some(new) => self.keeps_inode(old, new),
+                None => is_left_out(path, &exclusions),
+            };
+            if !stays {
                 obsolete.push((path.clone(), SavedState::of(old)));
             }
             Ok(())
         })?;
 
+        // In reverse order, a folder is deleted after its files.
         for (path, saved) in obsolete.into_iter().rev() {
             self.change(&path, EntryChange::Remove(saved))?;
         }
+
         Ok(())
     }
 
+    /// Creates or updates every entry in which the target differs.
     fn write_changed(&self) -> Result<(), ContentError> {
         let mut folders = Vec::new();
         self.visit(|path, old, new| {
             let Some(new) = new else { return Ok(()) };
             let kept = old.filter(|old| self.keeps_inode(old, new));
+
             match &new.kind {
                 EntryKind::Folder => {
                     if kept.is_none() {
@@ -227,24 +269,31 @@ impl PlaceWriter<'_> {
                 }
                 EntryKind::File { content, .. } => {
                     if let Some(source) = self.link_source(new) {
-                        // The source must be in the tree. A link to an excluded file would put
-                        // that file into the next snapshot.
-                        let PlaceUpdate { store, target, .. } = *self.update;
-                        store.visit(target, source, OnDamage::Fail, |_| Ok(()))?;
-
-                        let link = EntryChange::CreateHardLink(source.clone());
-                        return self.change(path, link).map(drop);
+                        return self.write_hard_link(path, source);
                     }
                     self.write_file(path, kept, content)?;
                 }
             }
-            self.change(path, EntryChange::SetAttributes(self.permitted(old, new))).map(drop)
+
+            self.change(path, EntryChange::SetAttributes(self.permitted(old, new)))?;
+            Ok(())
         })?;
 
         // Inner folders come first, because the final mode of a folder may forbid changes in it.
         for (path, attributes) in folders.into_iter().rev() {
             self.change(&path, EntryChange::SetFolderAttributes(attributes))?;
         }
+
+        Ok(())
+    }
+
+    /// Creates a hard link to `source` at `path`.
+    fn write_hard_link(&self, path: &TreePath, source: &TreePath) -> Result<(), ContentError> {
+        // The visit fails unless the source is in the tree. A link to an excluded file would put
+        // that file into the next snapshot.
+        self.update.store.visit(self.update.target, source, OnDamage::Fail, |_| Ok(()))?;
+
+        self.change(path, EntryChange::CreateHardLink(source.clone()))?;
         Ok(())
     }
 
@@ -256,10 +305,13 @@ impl PlaceWriter<'_> {
         content: &FileContent,
     ) -> Result<(), ContentError> {
         let with_path = |error: ContentError| error.at(&self.place.on_disk(path));
+
         if let Some(old) = old {
             if let Some(file) = self.change(path, EntryChange::Patch(SavedState::of(old)))? {
                 return self.write_content(&file, old.content(), content).map_err(with_path);
             }
+
+            // The file is write-protected, running, or has other hard links, so it is replaced.
             self.change(path, EntryChange::Remove(SavedState::of(old)))?;
         }
 
@@ -267,15 +319,19 @@ impl PlaceWriter<'_> {
         self.write_content(&file, None, content).map_err(with_path)
     }
 
+    /// Changes the bytes of `file` from `old` to `content`, and skips the chunks that are the same.
     fn write_content(
         &self,
         mut file: &File,
         old: Option<&FileContent>,
         content: &FileContent,
     ) -> Result<(), ContentError> {
+        if old == Some(content) {
+            return Ok(());
+        }
+
         let store = self.update.store;
         match content {
-            _ if old == Some(content) => return Ok(()),
             FileContent::Inline(bytes) => file.write_all(&bytes.0)?,
             FileContent::Parts(list) => {
                 let mut chunks = store.chunks(list)?;
@@ -291,34 +347,42 @@ impl PlaceWriter<'_> {
         Ok(file.set_len(content.size())?)
     }
 
-    /// Returns the attributes of a file, with only those privileges that the same program has now.
+    /// Returns the attributes that a file may get. A snapshot can preserve the privileges of an
+    /// unchanged program, but cannot grant any.
     fn permitted(&self, old: Option<&Entry>, new: &Entry) -> Attributes {
         let mut attributes = new.attributes.clone();
-        if self.update.origin == TreeOrigin::Snapshot {
-            let same = old.filter(|old| {
-                // A wider mode or ACL would let other users run or change the program.
-                old.content() == new.content()
-                    && old.attributes.owner == attributes.owner
-                    && old.attributes.mode == attributes.mode
-                    && old.attributes.extended == attributes.extended
-            });
-            if same.is_none() {
-                attributes.mode &= !Attributes::SET_ID_BITS;
-                attributes.extended.retain(|(name, _)| name.0 != Attributes::CAPABILITY);
-            }
+        if self.update.origin == TreeOrigin::OwnScan {
+            return attributes;
         }
+
+        // A wider mode or ACL would let other users run or change the program.
+        let is_same_program = old.is_some_and(|old| {
+            old.content() == new.content()
+                && old.attributes.owner == attributes.owner
+                && old.attributes.mode == attributes.mode
+                && old.attributes.extended == attributes.extended
+        });
+        if !is_same_program {
+            attributes.mode &= !Attributes::SET_ID_BITS;
+            attributes.extended.retain(|(name, _)| name.0 != Attributes::CAPABILITY);
+        }
+
         attributes
     }
 
+    /// Returns `true` if `old` can be turned into `new` without deleting it.
     fn keeps_inode(&self, old: &Entry, new: &Entry) -> bool {
-        old.kind == EntryKind::Folder && new.kind == EntryKind::Folder
-            || old.content().is_some() && new.content().is_some() && self.link_source(new).is_none()
+        match (&old.kind, &new.kind) {
+            (EntryKind::Folder, EntryKind::Folder) => true,
+            (EntryKind::File { .. }, EntryKind::File { .. }) => self.link_source(new).is_none(),
+            _ => false,
+        }
     }
 
     /// Returns the earlier, writable path in the same place of which `entry` is a hard link.
     fn link_source<'e>(&self, entry: &'e Entry) -> Option<&'e TreePath> {
         let EntryKind::File { same_as: Some(source), .. } = &entry.kind else { return None };
-        (*source < entry.path && self.place.may_write(source)).then_some(source)
+        if *source < entry.path && self.place.may_write(source) { Some(source) } else { None }
     }
 
     /// Visits the differences that may be written.
@@ -332,6 +396,7 @@ impl PlaceWriter<'_> {
         })
     }
 
+    /// Performs one step on the disk, and returns the file that it opened, if any.
     fn change(&self, path: &TreePath, change: EntryChange) -> Result<Option<File>, ContentError> {
         (self.proceed)()?;
 
@@ -341,6 +406,14 @@ impl PlaceWriter<'_> {
             Err(error) => Err(ContentError::from(error).at(&self.place.on_disk(path))),
         }
     }
+}
+
+/// Returns `true` if the target lacks `path` only because it is excluded, so that the file stays.
+///
+/// An excluded journal stays only if its database is excluded too, because a stale journal would
+/// corrupt the restored database.
+fn is_left_out(path: &TreePath, exclusions: &Exclusions) -> bool {
+    exclusions.covers(path) && path.database().is_none_or(|database| exclusions.covers(&database))
 }
 
 fn refusal(text: String) -> ContentError {

@@ -11,11 +11,9 @@ use std::{
     thread,
 };
 
-use fastcdc::v2020::StreamCDC;
-
 use crate::{
     ContentError, ContentStore, disk,
-    file::{CHUNK_SIZE, PlacedChunk},
+    file::{PlacedChunk, cut_into_chunks},
     index::Class,
     page::{FileContent, Part, PartList},
     store,
@@ -39,9 +37,10 @@ impl ContentStore {
             file.rewind()?;
             return self.put_file(file, class);
         }
-        let (min, average, max) = CHUNK_SIZE;
+
         let mut offset = 0_u64;
         let mut parts = Vec::new();
+
         // Alternates between reusing unchanged chunks, and chunking the file until a boundary meets
         // an unchanged chunk again.
         loop {
@@ -49,8 +48,9 @@ impl ContentStore {
                 offset += part.length;
                 parts.push(*part);
             }
+
             file.seek(SeekFrom::Start(offset))?;
-            for chunk in StreamCDC::new(file, min, average, max) {
+            for chunk in cut_into_chunks(file) {
                 let bytes = chunk.map_err(io::Error::from)?.data;
                 offset += bytes.len() as u64;
                 parts.push(Part { id: self.put(&bytes, class)?, length: bytes.len() as u64 });
@@ -58,13 +58,16 @@ impl ContentStore {
                     break;
                 }
             }
+
+            // The chunking has met no unchanged chunk, so it has reached the end of the file.
             if !unchanged.contains_key(&offset) {
                 return self.put_parts(parts, class);
             }
         }
     }
 
-    /// Returns the chunks of `previous_parts` that chunking the file again would find at the same offsets.
+    /// Returns, by offset, the chunks of `previous_parts` that chunking the file again would find
+    /// at the same offsets.
     fn unchanged_chunks(
         &self,
         file: &File,
@@ -72,15 +75,18 @@ impl ContentStore {
         class: Class,
     ) -> Result<BTreeMap<u64, Part>, ContentError> {
         let mut previous_chunks = match self.chunks(previous_parts) {
+            // If the previous version has lost a page, the whole file is chunked again.
             Err(ContentError::Corrupt(_)) => Vec::new(),
             previous_chunks => previous_chunks?,
         };
+
         let size = file.metadata()?.len();
         if size != previous_parts.size() {
             // The last chunk ended at the old end of the file, and not at a content-defined
             // boundary.
             previous_chunks.pop();
         }
+
         let matches = matching_chunks(file, &previous_chunks)?;
         let mut unchanged = BTreeMap::new();
         for (index, PlacedChunk { offset, length, id }) in matches.iter().copied().enumerate() {
@@ -91,6 +97,7 @@ impl ContentStore {
                 unchanged.insert(offset, Part { id, length });
             }
         }
+
         Ok(unchanged)
     }
 }
@@ -100,30 +107,46 @@ pub(crate) fn matching_chunks(file: &File, chunks: &[PlacedChunk]) -> io::Result
     if chunks.iter().map(|chunk| chunk.length).sum::<u64>() < LARGE_FILE_SIZE {
         return compare(file, chunks);
     }
+
     let processors = thread::available_parallelism().map_or(1, usize::from);
-    let matches: io::Result<Vec<_>> = thread::scope(|scope| {
-        let search = |chunks| scope.spawn(move || compare(file, chunks));
-        let searches: Vec<_> =
-            chunks.chunks(chunks.len().div_ceil(processors)).map(search).collect();
-        let panicked = |_panic| Err(io::Error::other("the comparison of a file panicked"));
-        searches.into_iter().map(|search| search.join().unwrap_or_else(panicked)).collect()
-    });
-    Ok(matches?.concat())
+    let chunks_per_thread = chunks.len().div_ceil(processors);
+
+    thread::scope(|scope| {
+        let mut threads = Vec::new();
+        for share in chunks.chunks(chunks_per_thread) {
+            threads.push(scope.spawn(move || compare(file, share)));
+        }
+
+        let mut matches = Vec::new();
+        for thread in threads {
+            let Ok(result) = thread.join() else {
+                return Err(io::Error::other("the comparison of a file panicked"));
+            };
+            matches.extend(result?);
+        }
+
+        Ok(matches)
+    })
 }
 
+/// Does the work of `matching_chunks` in the current thread.
 fn compare(file: &File, chunks: &[PlacedChunk]) -> io::Result<Vec<PlacedChunk>> {
     let mut buffer = vec![0; ContentStore::MAX_OBJECT_LEN];
     let mut matches = Vec::new();
+
     for chunk in chunks {
         let length = usize::try_from(chunk.length).map_err(io::Error::other)?;
         let Some(bytes) = buffer.get_mut(..length) else { continue };
         match disk::read_at(file, bytes, chunk.offset) {
+            // The file has shrunk, so none of the later chunks can match.
             Err(error) if error.kind() == ErrorKind::UnexpectedEof => break,
             result => result?,
         }
+
         if store::hash(bytes) == chunk.id {
             matches.push(*chunk);
         }
     }
+
     Ok(matches)
 }

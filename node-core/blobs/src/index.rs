@@ -1,5 +1,9 @@
 //! Sizes and uses of the stored objects, and counts of the references from kept trees.
 //!
+//! A tree is *kept* while an owner lists it, and so is every object that it refers to. The store
+//! asks the index which objects it may evict, and which objects kept trees lack. The index exists
+//! only in memory, and is rebuilt from the disk after a start.
+//!
 //! The references of a page are counted once, however many kept trees share the page. The cost of
 //! keeping or releasing a tree is thus proportional to its difference from the other kept trees.
 
@@ -7,6 +11,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     fs, io,
     path::Path,
+    time::SystemTime,
 };
 
 use covey_types::{ContentId, content::ObjectId};
@@ -29,8 +34,9 @@ pub(crate) struct Index {
     pages: BTreeMap<ObjectId, KeptPage>,
     /// Objects of the class [`Class::Data`] without a reference.
     garbage: BTreeSet<ObjectId>,
-    /// Size of all objects, and of those without a reference, in bytes.
+    /// Size of all objects, in bytes.
     size: u64,
+    /// Size of the objects without a reference, in bytes.
     unkept_size: u64,
     /// Kept trees by owner.
     pub(crate) owners: BTreeMap<String, Vec<ContentId>>,
@@ -60,6 +66,7 @@ struct StoredObject {
     class: Class,
     /// `true` if the bytes are known to match the hash.
     is_verified: bool,
+    /// `true` if the object is known to survive a power failure.
     is_synced: bool,
 }
 
@@ -71,6 +78,21 @@ struct KeptPage {
     references: u32,
     /// Objects that the page refers to; `None` until the page could be read.
     children: Option<Box<[Reference]>>,
+}
+
+/// File of an object that was found at startup. Files sort by their time first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct ObjectFile {
+    modified: SystemTime,
+    id: ObjectId,
+    size: u64,
+}
+
+/// References to one object that a simulated release has removed.
+#[derive(Default)]
+struct ReleasedReferences {
+    as_object: u32,
+    as_page: u32,
 }
 
 impl Index {
@@ -86,21 +108,30 @@ impl Index {
             if shard.file_name().len() != SHARD_LEN || !shard.file_type()?.is_dir() {
                 continue;
             }
+
             for file in fs::read_dir(shard.path())? {
                 let file = file?;
                 let name = file.file_name();
                 if let Some(id) = name.to_str().and_then(|name| name.parse::<ObjectId>().ok()) {
                     let metadata = file.metadata()?;
-                    files.push((metadata.modified()?, id, metadata.len()));
+                    files.push(ObjectFile {
+                        modified: metadata.modified()?,
+                        id,
+                        size: metadata.len(),
+                    });
                 }
             }
         }
+
         files.sort_unstable();
         let mut index = Self { is_loaded: true, ..Self::default() };
-        for (last_use, (_, id, size)) in (0..).zip(files) {
-            index.add(id, size, last_use, Class::Unknown);
+        for (last_use, file) in (0..).zip(files) {
+            index.add(file.id, file.size, last_use, Class::Unknown);
         }
+
+        // A power failure may have damaged objects that were not synced.
         index.mark_all_unverified();
+
         Ok(index)
     }
 
@@ -131,22 +162,25 @@ impl Index {
 
     /// Returns the objects of kept trees that are here.
     pub(crate) fn kept(&self) -> Vec<ObjectId> {
-        let kept_objects = self.objects.iter().filter(|(_, object)| object.references > 0);
-        kept_objects.map(|(id, _)| *id).collect()
+        self.objects.iter().filter(|(_, object)| object.references > 0).map(|(id, _)| *id).collect()
     }
 
     /// Adds an object that was written.
     pub(crate) fn add(&mut self, id: ObjectId, size: u64, last_use: u64, class: Class) {
+        // Removing an earlier copy moves its references to `absent`. The new copy takes them over
+        // from there, just as if the object had been missing.
         self.remove(&id);
         let references = self.absent.remove(&id).unwrap_or(0);
-        let is_verified = true;
-        let is_synced = false;
-        self.insert(id, StoredObject { size, last_use, references, class, is_verified, is_synced });
+
+        let object =
+            StoredObject { size, last_use, references, class, is_verified: true, is_synced: false };
+        self.insert(id, object);
     }
 
     /// Removes an object that was deleted, or cannot be read.
     pub(crate) fn remove(&mut self, id: &ObjectId) {
         let Some(object) = self.objects.remove(id) else { return };
+
         self.size -= object.size;
         if object.references > 0 {
             self.absent.insert(*id, object.references);
@@ -158,12 +192,11 @@ impl Index {
 
     fn insert(&mut self, id: ObjectId, object: StoredObject) {
         self.size += object.size;
-        if object.references == 0 {
-            self.unkept_size += object.size;
-        }
+        self.unkept_size += object.unkept_size();
         if object.is_garbage() {
             self.garbage.insert(id);
         }
+
         self.objects.insert(id, object);
     }
 
@@ -177,25 +210,25 @@ impl Index {
         let object = self.objects.get_mut(id)?;
         let before = *object;
         change(object);
-        let unkept_size_of =
-            |object: &StoredObject| if object.references == 0 { object.size } else { 0 };
-        self.unkept_size = self.unkept_size + unkept_size_of(object) - unkept_size_of(&before);
+
+        self.unkept_size = self.unkept_size + object.unkept_size() - before.unkept_size();
         if object.is_garbage() && !before.is_garbage() {
             self.garbage.insert(*id);
         } else if before.is_garbage() && !object.is_garbage() {
             self.garbage.remove(id);
         }
+
         Some(*object)
     }
 
-    /// Records the use of an object. Returns `None` if it is not here, else `true` if it is
-    /// verified.
+    /// Records the use of an object, and returns whether it is verified; `None` if it is not here.
     pub(crate) fn touch(&mut self, id: &ObjectId, last_use: u64, class: Class) -> Option<bool> {
-        let touch = |object: &mut StoredObject| {
-            (object.last_use, object.class) =
-                (object.last_use.max(last_use), object.class.max(class));
-        };
-        self.change(id, touch).map(|object| object.is_verified)
+        let touched = self.change(id, |object| {
+            object.last_use = object.last_use.max(last_use);
+            object.class = object.class.max(class);
+        })?;
+
+        Some(touched.is_verified)
     }
 
     /// Records that the bytes of an object match its hash.
@@ -210,7 +243,9 @@ impl Index {
 
     /// Marks all objects as unverified, so that each is compared with its hash at its next use.
     pub(crate) fn mark_all_unverified(&mut self) {
-        self.objects.values_mut().for_each(|object| object.is_verified = false);
+        for object in self.objects.values_mut() {
+            object.is_verified = false;
+        }
     }
 
     /// Adds one reference to each object in `pending`, and recursively to the children of pages
@@ -224,21 +259,24 @@ impl Index {
         read: impl Fn(&ObjectId) -> Option<Vec<Reference>>,
     ) -> Vec<ObjectId> {
         let mut unsynced = Vec::new();
+
         while let Some(Reference { id, kind }) = pending.pop() {
-            let add_reference = |object: &mut StoredObject| {
-                (object.references, object.class) =
-                    (object.references + 1, object.class.max(class));
-            };
-            match self.change(&id, add_reference) {
+            let retained = self.change(&id, |object| {
+                object.references += 1;
+                object.class = object.class.max(class);
+            });
+            match retained {
                 Some(object) if object.references == 1 && !object.is_synced => unsynced.push(id),
                 Some(_) => {}
                 None => *self.absent.entry(id).or_default() += 1,
             }
+
             if kind == ReferenceKind::Inner {
                 self.pages.entry(id).or_default().references += 1;
                 pending.extend(self.expand(&id, &read));
             }
         }
+
         unsynced
     }
 
@@ -249,13 +287,20 @@ impl Index {
         id: &ObjectId,
         read: impl Fn(&ObjectId) -> Option<Vec<Reference>>,
     ) -> Vec<Reference> {
-        let is_here = self.has(id);
-        let page = self.pages.get_mut(id).filter(|page| is_here && page.children.is_none());
-        let Some(page) = page else { return Vec::new() };
+        if !self.has(id) {
+            return Vec::new();
+        }
+        let Some(page) = self.pages.get_mut(id) else { return Vec::new() };
+        if page.children.is_some() {
+            return Vec::new();
+        }
+
         let Some(children) = read(id) else {
+            // An unreadable page counts as missing from now on.
             self.remove(id);
             return Vec::new();
         };
+
         page.children = Some(children.as_slice().into());
         children
     }
@@ -267,25 +312,33 @@ impl Index {
     /// descending into it.
     pub(crate) fn release(&mut self, trees: &[ContentId]) {
         let mut pending: Vec<_> = trees.iter().map(|id| (Reference::root(*id), 0)).collect();
-        while let Some((Reference { id, kind }, last_use)) = pending.pop() {
-            let remove_reference = |object: &mut StoredObject| {
-                (object.references, object.last_use) =
-                    (object.references - 1, object.last_use.max(last_use));
-            };
-            let last_use =
-                self.change(&id, remove_reference).map_or(last_use, |object| object.last_use);
+
+        while let Some((Reference { id, kind }, parent_use)) = pending.pop() {
+            let released = self.change(&id, |object| {
+                object.references -= 1;
+                object.last_use = object.last_use.max(parent_use);
+            });
+            let last_use = released.map_or(parent_use, |object| object.last_use);
+
             if let Some(references) = self.absent.get_mut(&id) {
                 *references -= 1;
                 if *references == 0 {
                     self.absent.remove(&id);
                 }
             }
-            let page = self.pages.get_mut(&id).filter(|_| kind == ReferenceKind::Inner);
-            let Some(page) = page else { continue };
+
+            if kind != ReferenceKind::Inner {
+                continue;
+            }
+            let Some(page) = self.pages.get_mut(&id) else { continue };
             page.references -= 1;
-            if page.references == 0 {
-                let children = self.pages.remove(&id).and_then(|page| page.children);
-                pending.extend(children.iter().flatten().map(|child| (*child, last_use)));
+
+            // The children of a page were counted once, so they go with its last reference.
+            if page.references == 0
+                && let Some(unkept) = self.pages.remove(&id)
+                && let Some(children) = unkept.children
+            {
+                pending.extend(children.iter().map(|child| (*child, last_use)));
             }
         }
     }
@@ -293,30 +346,42 @@ impl Index {
     /// Returns the bytes that a [`release`](Self::release) of each list of trees in turn would make
     /// evictable. Objects that were used since `before` do not count.
     pub(crate) fn freed_by(&self, steps: &[Vec<ContentId>], before: u64) -> Vec<u64> {
-        // Numbers of released references to each object, and to it as a page.
-        let mut released = BTreeMap::<ObjectId, (u32, u32)>::new();
+        // The counts carry over between steps, because an object that several steps share is freed
+        // only by the last of them.
+        let mut released = BTreeMap::<ObjectId, ReleasedReferences>::new();
         let mut sizes = Vec::new();
+
         for trees in steps {
             let mut size = 0;
             let mut pending: Vec<_> = trees.iter().copied().map(Reference::root).collect();
+
             while let Some(Reference { id, kind }) = pending.pop() {
-                let object = self.objects.get(&id).filter(|object| object.last_use < before);
-                let Some(object) = object else { continue };
-                let (as_object, as_page) = released.entry(id).or_default();
-                *as_object += 1;
-                if *as_object == object.references {
+                let Some(object) = self.objects.get(&id) else { continue };
+                if object.last_use >= before {
+                    continue;
+                }
+
+                let counts = released.entry(id).or_default();
+                counts.as_object += 1;
+                if counts.as_object == object.references {
                     size += object.size;
                 }
 
-                let page = self.pages.get(&id).filter(|_| kind == ReferenceKind::Inner);
-                let Some(page) = page else { continue };
-                *as_page += 1;
-                if *as_page == page.references {
-                    pending.extend(page.children.iter().flatten().copied());
+                if kind == ReferenceKind::Inner
+                    && let Some(page) = self.pages.get(&id)
+                {
+                    counts.as_page += 1;
+                    if counts.as_page == page.references
+                        && let Some(children) = &page.children
+                    {
+                        pending.extend_from_slice(children);
+                    }
                 }
             }
+
             sizes.push(size);
         }
+
         sizes
     }
 
@@ -334,15 +399,18 @@ impl Index {
         if self.absent.is_empty() {
             return Vec::new();
         }
+
+        // Only missing objects and inner pages can lie on the way from a missing object to a root.
         let mut parents = BTreeMap::<ObjectId, Vec<ObjectId>>::new();
         for (id, page) in &self.pages {
-            let is_relevant = |child: &&Reference| {
-                child.kind == ReferenceKind::Inner || self.is_needed_but_missing(&child.id)
-            };
-            for child in page.children.iter().flatten().filter(is_relevant) {
-                parents.entry(child.id).or_default().push(*id);
+            let Some(children) = &page.children else { continue };
+            for child in children {
+                if child.kind == ReferenceKind::Inner || self.is_needed_but_missing(&child.id) {
+                    parents.entry(child.id).or_default().push(*id);
+                }
             }
         }
+
         // Walks from the missing objects up to the roots.
         let mut pending = self.absent();
         let mut damaged = BTreeSet::new();
@@ -350,6 +418,7 @@ impl Index {
             damaged.insert(id);
             pending.extend(parents.remove(&id).unwrap_or_default());
         }
+
         trees.iter().copied().filter(|id| damaged.contains(&ObjectId::from(*id))).collect()
     }
 
@@ -363,21 +432,28 @@ impl Index {
         self.objects.get(id).filter(|object| object.is_unused(before)).map(|object| object.size)
     }
 
-    /// Returns the objects that are not kept, and have had no use since `before`: garbage first, then the
-    /// least recently used.
+    /// Returns the objects that are not kept, and have had no use since `before`: garbage first,
+    /// then the least recently used.
     pub(crate) fn evictable(&self, before: u64) -> Vec<ObjectId> {
         if self.unkept_size == 0 {
             return Vec::new();
         }
-        let unused = self.objects.iter().filter(|(_, object)| object.is_unused(before));
+
         let mut candidates: Vec<_> =
-            unused.map(|(id, object)| (!object.is_garbage(), object.last_use, *id)).collect();
-        candidates.sort_unstable();
-        candidates.into_iter().map(|(_, _, id)| id).collect()
+            self.objects.iter().filter(|(_, object)| object.is_unused(before)).collect();
+        candidates
+            .sort_unstable_by_key(|&(id, object)| (!object.is_garbage(), object.last_use, id));
+
+        candidates.into_iter().map(|(id, _)| *id).collect()
     }
 }
 
 impl StoredObject {
+    /// Returns the size of the object unless it is kept, in which case it returns 0.
+    fn unkept_size(&self) -> u64 {
+        if self.references == 0 { self.size } else { 0 }
+    }
+
     fn is_garbage(&self) -> bool {
         self.references == 0 && self.class == Class::Data
     }

@@ -21,6 +21,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     ContentError, ContentStore, FileChange, FileKind,
     disk::{self, FolderHandle, Stat, StatKind},
+    file::FileReader,
     page::Entry,
     path::TreePath,
     stamps::PYTHON_CACHE,
@@ -41,7 +42,8 @@ type Manifest = BTreeMap<TreePath, SentFile>;
 struct SentFile {
     /// All versions, oldest first.
     versions: Vec<ObjectId>,
-    /// Version of the last start, unless it sent none. During an installation, also the former one.
+    /// Version that the last start sent, if any. During an installation, the version before it is
+    /// listed too.
     current: Vec<ObjectId>,
     /// `true` if the folder had this content before it was sent, as after a download of data. Such
     /// a file is never deleted, and only a version that was never sent replaces it.
@@ -51,9 +53,13 @@ struct SentFile {
 /// Changes that give a data folder the sent files of a program.
 #[derive(Debug)]
 pub struct Installation {
+    /// Folder with the files that were sent.
     sent: FolderHandle,
+    /// Data folder into which they are installed.
     folder: FolderHandle,
+    /// Manifest that the data folder has now.
     old_manifest: Manifest,
+    /// Manifest that the data folder will have after the installation.
     manifest: Manifest,
     /// Outermost sent entries that snapshots leave out.
     excluded: Vec<TreePath>,
@@ -77,6 +83,7 @@ impl Installation {
         let folder = FolderHandle::open(folder)?;
         let mut entries = walk::walk(&sent, &[])?;
         entries.retain(|entry| !manifest_path().contains(&entry.path));
+
         let manifest = read_manifest(&folder)?;
         let mut plan = Self {
             excluded: walk::unsaved(&sent, exclude)?,
@@ -89,43 +96,35 @@ impl Installation {
             skipped: Vec::new(),
         };
 
-        plan.manifest.values_mut().for_each(|file| file.current.clear());
-        for (path, _) in plan.old_manifest.iter().filter(|(_, file)| !file.is_data) {
-            let index = entries.binary_search_by(|entry| entry.path.cmp(path)).ok();
-            let entry = index.and_then(|index| entries.get(index));
-            if entry.is_none_or(|entry| entry.stat.kind == StatKind::Folder)
-                && plan.is_replaceable(path, hash_of(&plan.folder, path)?)?
-            {
-                plan.manifest.remove(path);
-                plan.obsolete.push(path.clone());
-            }
+        // `compare` enters the versions that this start has sent.
+        for file in plan.manifest.values_mut() {
+            file.current.clear();
         }
+        plan.find_obsolete(&entries)?;
 
         for entry in entries {
-            if !plan.skipped.last().is_some_and(|skipped| skipped.contains(&entry.path)) {
+            // A skipped folder is directly followed by its contents, which are skipped with it.
+            let is_in_skipped_folder =
+                plan.skipped.last().is_some_and(|skipped| skipped.contains(&entry.path));
+            if !is_in_skipped_folder {
                 plan.compare(entry)?;
             }
         }
+
         Ok(plan)
     }
 
-    /// Returns the sent files that are not installed, because the folder has changed ones.
+    /// Returns the sent files that are not installed, because the folder has changed versions of
+    /// them.
     pub fn skipped(&self) -> impl Iterator<Item = PathBuf> {
         self.skipped.iter().map(TreePath::to_path)
     }
 
-    /// Returns the first skipped file whose sent version is new, so that both sides have changed, or
-    /// would replace data that the last start sent unchanged.
+    /// Returns the first skipped file that is in conflict. Either its sent version is new, so that
+    /// both sides have changed, or it would replace data that the last start sent unchanged.
     #[must_use]
     pub fn conflict(&self) -> Option<PathBuf> {
-        let is_new = |path: &&TreePath| {
-            let [old, new] = [&self.old_manifest, &self.manifest].map(|files| files.get(*path));
-            old.map(|file| &file.versions) != new.map(|file| &file.versions)
-                || old.zip(new).is_some_and(|(old, new)| {
-                    old.is_data && !old.current.is_empty() && old.current != new.current
-                })
-        };
-        self.skipped.iter().find(is_new).map(TreePath::to_path)
+        self.skipped.iter().find(|path| self.is_conflict(path)).map(TreePath::to_path)
     }
 
     /// Moves the sent files into the folder.
@@ -144,54 +143,126 @@ impl Installation {
         if interim != self.old_manifest {
             self.write_manifest(&interim)?;
         }
-        let files = self.additions.iter().filter(|(_, stat)| stat.kind == StatKind::File);
-        let paths: Vec<_> = files.map(|(path, _)| self.sent.path().join(path.to_path())).collect();
-        if !paths.is_empty() {
-            disk::sync_paths(self.sent.path(), &paths)?;
+        self.sync_sent_files()?;
+
+        self.move_additions()?;
+
+        // The manifest may forget the former versions only once the moves are durable.
+        if interim != self.manifest {
+            self.sync_changed_folders()?;
+            self.write_manifest(&self.manifest)?;
         }
 
+        Ok(())
+    }
+
+    /// Plans the deletion of installed files that are unchanged, and no longer among the sorted
+    /// `sent_entries`.
+    fn find_obsolete(&mut self, sent_entries: &[DiskEntry]) -> io::Result<()> {
+        for (path, file) in &self.old_manifest {
+            let is_still_sent = match sent_entries.binary_search_by(|entry| entry.path.cmp(path)) {
+                Ok(index) => {
+                    sent_entries.get(index).is_some_and(|entry| entry.stat.kind != StatKind::Folder)
+                }
+                Err(_) => false,
+            };
+            if file.is_data || is_still_sent {
+                continue;
+            }
+
+            if self.is_replaceable(path, hash_of(&self.folder, path)?)? {
+                self.manifest.remove(path);
+                self.obsolete.push(path.clone());
+            }
+        }
+
+        Ok(())
+    }
+
+    /// Returns `true` if the skipped file at `path` is a conflict, as `conflict` defines it.
+    fn is_conflict(&self, path: &TreePath) -> bool {
+        match (self.old_manifest.get(path), self.manifest.get(path)) {
+            (Some(old), Some(new)) => {
+                let is_new_version = old.versions != new.versions;
+                let replaces_data =
+                    old.is_data && !old.current.is_empty() && old.current != new.current;
+                is_new_version || replaces_data
+            }
+            (Some(_), None) | (None, Some(_)) => true,
+            (None, None) => false,
+        }
+    }
+
+    /// Makes the bytes of the files to install durable.
+    fn sync_sent_files(&self) -> io::Result<()> {
+        let mut paths = Vec::new();
+        for (path, stat) in &self.additions {
+            if stat.kind == StatKind::File {
+                paths.push(self.sent.path().join(path.to_path()));
+            }
+        }
+
+        if paths.is_empty() { Ok(()) } else { disk::sync_paths(self.sent.path(), &paths) }
+    }
+
+    /// Creates the new folders, and moves the files and links into the data folder.
+    fn move_additions(&self) -> io::Result<()> {
         // Caches such as those of Python notice a new version of a file by its time.
         let now = i64::try_from(clock::wall().0.saturating_mul(1_000_000)).ok();
+
         for (path, stat) in &self.additions {
             let target = self.folder.place(path)?;
             if stat.kind == StatKind::Folder {
                 target.create_folder()?;
                 continue;
             }
+
             let source = self.sent.place(path)?;
             if stat.kind == StatKind::File {
                 disk::set_mode_and_time(&source, stat.mode, now)?;
             }
+
+            // A file can be moved only out of a writable folder.
             disk::set_mode_and_time(&self.sent.place(&path.parent())?, 0o700, None)?;
             source.rename(&target)?;
         }
 
-        if interim != self.manifest {
-            let parents = self.additions.iter().map(|(path, _)| path.parent().to_path());
-            let mut parents: Vec<_> = parents.map(|path| self.folder.path().join(path)).collect();
-            parents.dedup();
-            disk::sync_paths(self.folder.path(), &parents)?;
-            self.write_manifest(&self.manifest)?;
-        }
         Ok(())
+    }
+
+    /// Syncs the folders that have received entries.
+    fn sync_changed_folders(&self) -> io::Result<()> {
+        let mut parents: Vec<_> = self
+            .additions
+            .iter()
+            .map(|(path, _)| self.folder.path().join(path.parent().to_path()))
+            .collect();
+        parents.dedup();
+
+        disk::sync_paths(self.folder.path(), &parents)
     }
 
     /// Returns the manifest for the time in which a file may have its former or its new version.
     fn interim_manifest(&self) -> Manifest {
         let mut manifest = self.manifest.clone();
         for (path, _) in &self.additions {
-            if let Some((file, old)) = manifest.get_mut(path).zip(self.old_manifest.get(path)) {
+            if let Some(file) = manifest.get_mut(path)
+                && let Some(old) = self.old_manifest.get(path)
+            {
                 file.current.retain(|hash| !old.current.contains(hash));
                 file.current.extend(&old.current);
             }
         }
+
         manifest
     }
 
+    /// Replaces the manifest of the data folder atomically and durably.
     fn write_manifest(&self, manifest: &Manifest) -> io::Result<()> {
         let draft = tempfile::NamedTempFile::new_in(self.sent.path())?;
         fs::write(&draft, wire::encode(manifest))?;
         draft.as_file().sync_all()?;
+
         draft.persist(self.folder.path().join(MANIFEST))?;
         disk::sync_paths(self.folder.path(), &[])
     }
@@ -200,32 +271,33 @@ impl Installation {
     fn compare(&mut self, DiskEntry { path, stat, .. }: DiskEntry) -> io::Result<()> {
         let hash = hash_of(&self.sent, &path)?;
         if let Some(hash) = hash {
-            let SentFile { versions, current, .. } = self.manifest.entry(path.clone()).or_default();
-            current.push(hash);
-            if !versions.contains(&hash) {
-                versions.drain(..versions.len().saturating_sub(MAX_HASHES - 1));
-                versions.push(hash);
-            }
+            self.record_sent_version(&path, hash);
         }
 
+        // An obsolete file will be deleted first, so its path counts as free.
         let is_obsolete = self.obsolete.binary_search(&path).is_ok();
-        let Some(present) = self.folder.find(&path)?.filter(|_| !is_obsolete) else {
-            // A journal that the program has deleted would corrupt the later state of its database.
-            if !path.database().is_some_and(|database| self.skipped.contains(&database)) {
-                self.mark_as_data(&path, false);
-                self.additions.push((path, stat));
+        let present = match self.folder.find(&path)? {
+            Some(present) if !is_obsolete => present,
+            _ => {
+                self.add_at_free_path(path, stat);
+                return Ok(());
             }
-            return Ok(());
         };
 
         let present_hash = hash_of(&self.folder, &path)?;
-        let old_file = self.old_manifest.get(&path).zip(hash);
-        let was_sent = old_file.is_some_and(|(file, hash)| file.versions.contains(&hash));
-        let would_revert_data = was_sent && old_file.is_some_and(|(file, _)| file.is_data);
+        let old_file = self.old_manifest.get(&path);
+        let was_sent = match (old_file, hash) {
+            (Some(file), Some(hash)) => file.versions.contains(&hash),
+            _ => false,
+        };
+        let would_revert_data = was_sent && old_file.is_some_and(|file| file.is_data);
+
         if present.kind == stat.kind && present_hash == hash {
+            // Content that the folder had before it was ever sent is data.
             if !was_sent {
                 self.mark_as_data(&path, true);
             }
+
             let becomes_executable = stat.mode & !present.mode & 0o100 != 0;
             if stat.kind == StatKind::File && becomes_executable {
                 self.additions.push((path, stat));
@@ -236,7 +308,34 @@ impl Installation {
         } else {
             self.skipped.push(path);
         }
+
         Ok(())
+    }
+
+    /// Records `hash` as the current version of a file, and forgets the oldest versions beyond
+    /// `MAX_HASHES`.
+    fn record_sent_version(&mut self, path: &TreePath, hash: ObjectId) {
+        let file = self.manifest.entry(path.clone()).or_default();
+        file.current.push(hash);
+
+        if !file.versions.contains(&hash) {
+            let excess = file.versions.len().saturating_sub(MAX_HASHES - 1);
+            file.versions.drain(..excess);
+            file.versions.push(hash);
+        }
+    }
+
+    /// Plans the installation of an entry that the data folder lacks.
+    fn add_at_free_path(&mut self, path: TreePath, stat: Stat) {
+        // A journal that the program has deleted would corrupt the later state of its database.
+        if let Some(database) = path.database()
+            && self.skipped.contains(&database)
+        {
+            return;
+        }
+
+        self.mark_as_data(&path, false);
+        self.additions.push((path, stat));
     }
 
     fn mark_as_data(&mut self, path: &TreePath, is_data: bool) {
@@ -253,11 +352,17 @@ impl Installation {
                 return Ok(false);
             }
         }
-        let Some((file, hash)) = self.old_manifest.get(path).zip(hash) else { return Ok(false) };
+
+        let (Some(file), Some(hash)) = (self.old_manifest.get(path), hash) else {
+            return Ok(false);
+        };
+        if file.current.contains(&hash) {
+            return Ok(true);
+        }
 
         // An excluded file does not travel with the manifest, so it may be of any earlier start.
-        let is_excluded = || self.excluded.iter().any(|excluded| excluded.contains(path));
-        Ok(file.current.contains(&hash) || file.versions.contains(&hash) && is_excluded())
+        Ok(file.versions.contains(&hash)
+            && self.excluded.iter().any(|excluded| excluded.contains(path)))
     }
 }
 
@@ -272,34 +377,47 @@ impl ContentStore {
         before: ContentId,
         after: ContentId,
     ) -> Result<bool, ContentError> {
-        let open = |tree: ContentId, path: &TreePath| {
-            let entries = self.entries_at(tree, path)?;
-            self.file(entries.get(path).and_then(Entry::content).ok_or_else(|| path.to_error())?)
-        };
-        let manifest_of =
-            |tree| Ok::<_, ContentError>(decode_manifest(open(tree, &manifest_path())?)?);
-        let old_manifest = manifest_of(before).unwrap_or_default();
-        let new_manifest = manifest_of(after)?;
+        let old_manifest = self.stored_manifest(before).unwrap_or_default();
+        let new_manifest = self.stored_manifest(after)?;
 
         for change in self.diff(before, after)? {
-            let (file, tree, manifest) = match change {
-                FileChange::Added(file) | FileChange::Changed { after: file, .. } => {
-                    (file, after, &new_manifest)
-                }
-                FileChange::Removed(file) => (file, before, &old_manifest),
-            };
+            let file = change.file();
             let path = TreePath::from_path(&file.path)?;
             let is_cache = path.parent().to_path().ends_with(PYTHON_CACHE);
             if is_cache || file.kind == FileKind::Folder || path == manifest_path() {
                 continue;
             }
 
+            // The file must be as it was installed, according to the snapshot that contains it.
+            let (tree, manifest) = match &change {
+                FileChange::Added(_) | FileChange::Changed { .. } => (after, &new_manifest),
+                FileChange::Removed(_) => (before, &old_manifest),
+            };
             let Some(SentFile { current, .. }) = manifest.get(&path) else { return Ok(false) };
-            if file.kind == FileKind::File && !current.contains(&file_hash(open(tree, &path)?)?) {
+            if file.kind == FileKind::File
+                && !current.contains(&file_hash(self.open_stored_file(tree, &path)?)?)
+            {
                 return Ok(false);
             }
         }
+
         Ok(true)
+    }
+
+    /// Reads the manifest in a snapshot.
+    fn stored_manifest(&self, tree: ContentId) -> Result<Manifest, ContentError> {
+        let file = self.open_stored_file(tree, &manifest_path())?;
+        Ok(decode_manifest(file)?)
+    }
+
+    fn open_stored_file(
+        &self,
+        tree: ContentId,
+        path: &TreePath,
+    ) -> Result<FileReader<'_>, ContentError> {
+        let entries = self.entries_at(tree, path)?;
+        let content = entries.get(path).and_then(Entry::content).ok_or_else(|| path.to_error())?;
+        self.file(content)
     }
 }
 
@@ -319,6 +437,7 @@ fn decode_manifest(file: impl Read) -> io::Result<Manifest> {
     let mut bytes = Vec::new();
     file.take(MAX_MANIFEST_SIZE).read_to_end(&mut bytes)?;
 
+    // The program can write to the manifest, so its paths might lead out of the folder.
     let mut manifest: Manifest = wire::decode(&bytes).unwrap_or_default();
     manifest.retain(|path, _| path.is_valid());
     Ok(manifest)
@@ -330,7 +449,9 @@ fn hash_of(folder: &FolderHandle, path: &TreePath) -> io::Result<Option<ObjectId
         Some(StatKind::File) => file_hash(disk::open_file(&folder.place(path)?)?).map(Some),
         Some(StatKind::Link) => {
             let target = folder.place(path)?.read_link()?;
-            Ok(Some(ObjectId(blake3::derive_key("link", target.as_os_str().as_encoded_bytes()))))
+            // A separate kind of hash keeps a link distinct from a file that has the same text.
+            let hash = blake3::derive_key("link", target.as_os_str().as_encoded_bytes());
+            Ok(Some(ObjectId(hash)))
         }
         Some(StatKind::Folder | StatKind::Special) | None => Ok(None),
     }
@@ -339,12 +460,14 @@ fn hash_of(folder: &FolderHandle, path: &TreePath) -> io::Result<Option<ObjectId
 fn file_hash(file: impl Read) -> io::Result<ObjectId> {
     let mut reader = BufReader::with_capacity(64 << 10, file);
     let mut hasher = blake3::Hasher::new();
+
     loop {
         let bytes = reader.fill_buf()?;
         let length = bytes.len();
         if length == 0 {
             return Ok(ObjectId(hasher.finalize().into()));
         }
+
         hasher.update(bytes);
         reader.consume(length);
     }

@@ -1,9 +1,17 @@
 //! Content store of a node: folders and files as chunks, each stored once under its hash.
 //!
-//! A file is cut into chunks at places that its bytes determine (`FastCDC`), so that versions of a
-//! file share most chunks. The sorted list of a folder's files is cut into pages in the same manner,
-//! and so is the list of these pages, up to a root (a Merkle tree). Pages are objects like chunks,
-//! and the hash of the root identifies the folder as a whole.
+//! A file is cut into chunks at offsets that its bytes determine (`FastCDC`), so that versions of a
+//! file share most chunks. The sorted list of a folder's files is cut into pages in the same
+//! manner, and so is the list of these pages, up to a root (a Merkle tree). Pages are objects like
+//! chunks, and the hash of the root identifies the folder as a whole.
+//!
+//! # Terms
+//!
+//! - A *tree* is a stored folder, and a *scan* reads a folder from the disk into a tree.
+//! - An *owner* is a name under which trees are *kept*, which protects them from eviction.
+//! - A *stamp* is a hash of a file's metadata, by which a scan skips unchanged files.
+//! - A *place* is a folder or file elsewhere on the computer that counts as part of an agent's data
+//!   folder.
 //!
 //! # Example
 //!

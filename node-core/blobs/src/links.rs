@@ -1,6 +1,7 @@
 //! Finds the symbolic links of a tree behind which there may be data that the tree lacks.
 //!
-//! Only the text of a link decides. Its target may be on a disk that is absent, or that hangs.
+//! A snapshot stores a link, but not the files that it leads to. Only the text of a link is
+//! examined, because its target may be on a disk that is absent or hangs.
 
 use std::{
     collections::BTreeMap,
@@ -28,9 +29,12 @@ const SOFTWARE_FOLDERS: [&str; 8] = [
     "/usr/share",
 ];
 
-/// Search for links that lead out of one folder. Reads only the leaves that its last tree lacked.
+/// Search for links that lead out of one folder. It remembers the result for each leaf, so that
+/// searching the next snapshot reads only the leaves that have changed.
 #[derive(Debug, Default)]
-pub struct LinkSearch(BTreeMap<ObjectId, Vec<PathBuf>>);
+pub struct LinkSearch {
+    links_by_leaf: BTreeMap<ObjectId, Vec<PathBuf>>,
+}
 
 impl LinkSearch {
     /// Returns the paths of the links in `tree` that lead out of `folder`, the absolute path of its
@@ -47,29 +51,41 @@ impl LinkSearch {
     ) -> Result<Vec<PathBuf>, ContentError> {
         let _guard = store.guard();
         let real_folder = folder.canonicalize().unwrap_or_else(|_| folder.to_owned());
-        let outward_link = |entry: Entry| {
-            let EntryKind::Link { target } = entry.kind else { return None };
-            let parent = folder.join(entry.path.parent().to_path());
-            let target = normalize(&parent.join(system_name(&target.0)));
-            let is_inside =
-                target.starts_with(normalize(folder)) || target.starts_with(&real_folder);
-            (!is_inside && may_be_data(&target)).then(|| entry.path.to_path())
-        };
 
-        let mut known = mem::take(&mut self.0);
+        // Leaves that this tree no longer has are forgotten.
+        let mut known = mem::take(&mut self.links_by_leaf);
         let mut paths = Vec::new();
         for leaf in store.leaves(&store.root(tree)?)? {
             let links = if let Some(links) = known.remove(&leaf.id) {
                 links
             } else {
                 let entries = store.entries(&leaf)?.ok_or(ContentError::Missing(tree))?;
-                entries.into_iter().filter_map(outward_link).collect()
+                entries
+                    .iter()
+                    .filter(|entry| is_outward_link(entry, folder, &real_folder))
+                    .map(|entry| entry.path.to_path())
+                    .collect()
             };
+
             paths.extend_from_slice(&links);
-            self.0.insert(leaf.id, links);
+            self.links_by_leaf.insert(leaf.id, links);
         }
+
         Ok(paths)
     }
+}
+
+/// Returns `true` if `entry` is a link to possible data outside of `folder`, whose canonical path
+/// is `real_folder`.
+fn is_outward_link(entry: &Entry, folder: &Path, real_folder: &Path) -> bool {
+    let EntryKind::Link { target } = &entry.kind else { return false };
+
+    let parent = folder.join(entry.path.parent().to_path());
+    let destination = normalize(&parent.join(system_name(&target.0)));
+    let is_inside =
+        destination.starts_with(normalize(folder)) || destination.starts_with(real_folder);
+
+    !is_inside && may_be_data(&destination)
 }
 
 fn may_be_data(target: &Path) -> bool {
@@ -88,5 +104,6 @@ fn normalize(path: &Path) -> PathBuf {
             normal.push(component);
         }
     }
+
     normal
 }

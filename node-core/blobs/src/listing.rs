@@ -1,4 +1,7 @@
 //! Lists the files of a tree, and the differences between two trees.
+//!
+//! All of this reads only the pages of a tree, and none of its chunks. A leaf that two trees share
+//! has the same id in both, so a comparison skips it unread.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -47,6 +50,13 @@ pub enum FileChange {
     },
 }
 
+/// Descriptions of the entries in the leaves that only one of two trees has. Most of these entries
+/// may still be equal in both trees.
+struct UnsharedFiles<T> {
+    old: BTreeMap<TreePath, T>,
+    new: BTreeMap<TreePath, T>,
+}
+
 impl FileChange {
     /// Returns the file after the change, or the removed one.
     #[must_use]
@@ -63,26 +73,32 @@ impl FileInfo {
             EntryKind::Link { .. } => FileKind::Link,
             EntryKind::File { .. } => FileKind::File,
         };
-        let to_wall = |nanoseconds: i64| u64::try_from(nanoseconds / 1_000_000).ok().map(Wall);
-        let modified = entry.attributes.modified.and_then(to_wall);
+        let modified = entry
+            .attributes
+            .modified
+            .and_then(|nanos| u64::try_from(nanos / 1_000_000).ok())
+            .map(Wall);
+
         Self { path: entry.path.to_path(), kind, size: entry.size(), modified }
     }
 }
 
 impl ContentStore {
-    /// Lists `path` and everything below it, each folder before its files; an empty path lists the whole
-    /// tree. Needs no chunks: see [`missing_pages`](Self::missing_pages).
+    /// Lists `path` and everything below it, each folder before its files; an empty path lists the
+    /// whole tree. Needs no chunks: see [`missing_pages`](Self::missing_pages).
     ///
     /// # Errors
     ///
     /// [`ContentError::NoFile`], [`ContentError::Missing`] if a page is not here, and I/O errors.
     pub fn list(&self, id: ContentId, path: &Path) -> Result<Vec<FileInfo>, ContentError> {
         let _guard = self.guard();
+
         let mut files = Vec::new();
         self.visit(id, &TreePath::from_path(path)?, OnDamage::Fail, |entry| {
             files.push(FileInfo::from_entry(&entry));
             Ok(())
         })?;
+
         Ok(files)
     }
 
@@ -97,20 +113,24 @@ impl ContentStore {
         folder: &Path,
     ) -> Result<BTreeMap<PathBuf, u64>, ContentError> {
         let _guard = self.guard();
+
         let mut sizes = BTreeMap::<PathBuf, u64>::new();
         self.visit(id, &TreePath::from_path(folder)?, OnDamage::Fail, |entry| {
             let FileInfo { path, size, .. } = FileInfo::from_entry(&entry);
-            if let Some(name) = path.strip_prefix(folder).ok().and_then(|rest| rest.iter().next()) {
+            if let Ok(relative) = path.strip_prefix(folder)
+                && let Some(name) = relative.iter().next()
+            {
                 let total = sizes.entry(name.into()).or_default();
                 *total = total.saturating_add(size);
             }
             Ok(())
         })?;
+
         Ok(sizes)
     }
 
-    /// Returns the changes from the tree `before` to the tree `after`, in the order of their paths. As in
-    /// the digest, attributes do not count. Reads only leaves that differ, and no chunks.
+    /// Returns the changes from the tree `before` to the tree `after`, in the order of their paths.
+    /// As in the digest, attributes do not count. Reads only leaves that differ, and no chunks.
     ///
     /// # Errors
     ///
@@ -121,23 +141,24 @@ impl ContentStore {
         after: ContentId,
     ) -> Result<Vec<FileChange>, ContentError> {
         let _guard = self.guard();
-        let old_leaves = self.leaves(&self.root(before)?)?;
-        let new_leaves = self.leaves(&self.root(after)?)?;
-        let describe = |entry: &Entry| (entry.digest(), FileInfo::from_entry(entry));
-        let mut removed = self.unshared_files(before, &old_leaves, &new_leaves, describe)?;
+        let UnsharedFiles { mut old, new } = self
+            .compare_leaves(before, after, |entry| (entry.digest(), FileInfo::from_entry(entry)))?;
+
         let mut changes = BTreeMap::new();
-        for (path, (digest, after)) in
-            self.unshared_files(after, &new_leaves, &old_leaves, describe)?
-        {
-            let change = match removed.remove(&path) {
+        for (path, (digest, file)) in new {
+            let change = match old.remove(&path) {
                 Some((old_digest, _)) if old_digest == digest => continue,
-                Some((_, before)) => FileChange::Changed { before, after },
-                None => FileChange::Added(after),
+                Some((_, old_file)) => FileChange::Changed { before: old_file, after: file },
+                None => FileChange::Added(file),
             };
             changes.insert(path, change);
         }
-        let removal = |(path, (_, file))| (path, FileChange::Removed(file));
-        changes.extend(removed.into_iter().map(removal));
+
+        // The remaining old files have no counterpart in the new tree.
+        for (path, (_, file)) in old {
+            changes.insert(path, FileChange::Removed(file));
+        }
+
         Ok(changes.into_values().collect())
     }
 
@@ -152,19 +173,25 @@ impl ContentStore {
         after: ContentId,
     ) -> Result<bool, ContentError> {
         let _guard = self.guard();
-        let old_leaves = self.leaves(&self.root(before)?)?;
-        let new_leaves = self.leaves(&self.root(after)?)?;
-        // Links and the root have no time, and a restore does not keep their modes.
-        let mode = |entry: &Entry| entry.attributes.modified.map(|_| entry.attributes.mode & 0o777);
-        let old_modes = self.unshared_files(before, &old_leaves, &new_leaves, mode)?;
-        let new_modes = self.unshared_files(after, &new_leaves, &old_leaves, mode)?;
+        let modes = self.compare_leaves(before, after, |entry| {
+            // Links and the root have no time, and a restore does not keep their modes.
+            let has_time = entry.attributes.modified.is_some();
+            if has_time { Some(entry.attributes.mode & 0o777) } else { None }
+        })?;
 
-        Ok(new_modes.into_iter().any(|(path, new)| {
-            old_modes.get(&path).and_then(|old| old.zip(new)).is_some_and(|(old, new)| old != new)
-        }))
+        for (path, new_mode) in &modes.new {
+            if let Some(new_mode) = new_mode
+                && let Some(Some(old_mode)) = modes.old.get(path)
+                && old_mode != new_mode
+            {
+                return Ok(true);
+            }
+        }
+
+        Ok(false)
     }
 
-    /// Returns those of `paths` at or below which two trees differ, if only in an attribute.
+    /// Returns the `paths` at or below which two trees differ, even if only in an attribute.
     ///
     /// # Errors
     ///
@@ -176,16 +203,21 @@ impl ContentStore {
         paths: &BTreeSet<String>,
     ) -> Result<BTreeSet<String>, ContentError> {
         let _guard = self.guard();
-        let old_leaves = self.leaves(&self.root(before)?)?;
-        let new_leaves = self.leaves(&self.root(after)?)?;
-        let old = self.unshared_files(before, &old_leaves, &new_leaves, Entry::clone)?;
-        let new = self.unshared_files(after, &new_leaves, &old_leaves, Entry::clone)?;
+        let UnsharedFiles { old, new } = self.compare_leaves(before, after, Entry::clone)?;
 
-        let is_changed = |path: &&String| {
+        let mut changed = BTreeSet::new();
+        for path in paths {
             let scope = TreePath::from_path(Path::new(path)).unwrap_or_default();
-            old.keys().chain(new.keys()).any(|it| scope.contains(it) && old.get(it) != new.get(it))
-        };
-        Ok(paths.iter().filter(is_changed).cloned().collect())
+            let differs = old
+                .keys()
+                .chain(new.keys())
+                .any(|file| scope.contains(file) && old.get(file) != new.get(file));
+            if differs {
+                changed.insert(path.clone());
+            }
+        }
+
+        Ok(changed)
     }
 
     /// Returns the latest time at which an entry of a tree was modified; `None` if none has a time.
@@ -198,6 +230,22 @@ impl ContentStore {
         Ok(entries.values().filter_map(|entry| FileInfo::from_entry(entry).modified).max())
     }
 
+    /// Applies `describe` to the entries of all leaves that two trees do not share.
+    fn compare_leaves<T>(
+        &self,
+        before: ContentId,
+        after: ContentId,
+        describe: fn(&Entry) -> T,
+    ) -> Result<UnsharedFiles<T>, ContentError> {
+        let old_leaves = self.leaves(&self.root(before)?)?;
+        let new_leaves = self.leaves(&self.root(after)?)?;
+
+        Ok(UnsharedFiles {
+            old: self.unshared_files(before, &old_leaves, &new_leaves, describe)?,
+            new: self.unshared_files(after, &new_leaves, &old_leaves, describe)?,
+        })
+    }
+
     /// Describes the files in those `leaves` of a tree that are not among `other_leaves`.
     fn unshared_files<T>(
         &self,
@@ -207,6 +255,7 @@ impl ContentStore {
         describe: impl Fn(&Entry) -> T,
     ) -> Result<BTreeMap<TreePath, T>, ContentError> {
         let shared_ids: BTreeSet<ObjectId> = other_leaves.iter().map(|leaf| leaf.id).collect();
+
         let mut files = BTreeMap::new();
         for leaf in leaves.iter().filter(|leaf| !shared_ids.contains(&leaf.id)) {
             for entry in self.entries(leaf)?.ok_or(ContentError::Missing(id))? {
@@ -214,6 +263,7 @@ impl ContentStore {
                 files.insert(entry.path, file);
             }
         }
+
         Ok(files)
     }
 }

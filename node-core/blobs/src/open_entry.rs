@@ -1,4 +1,6 @@
 //! Files of a folder that are open for a scan.
+//!
+//! Opening is a step of its own, because the file proxy may open a file that the node then reads.
 
 use std::{
     fs::File,
@@ -13,6 +15,7 @@ use crate::{
 /// File, folder or link that is open for reading.
 #[derive(Debug)]
 pub(crate) struct OpenEntry {
+    /// Names and values of the extended attributes.
     pub(crate) extended: Vec<(Bytes, Bytes)>,
     pub(crate) source: Source,
 }
@@ -21,8 +24,10 @@ pub(crate) struct OpenEntry {
 #[derive(Debug)]
 pub(crate) enum Source {
     Folder,
+    /// Target of a symbolic link.
     Link(Bytes),
     File(File),
+    /// Copy of a small file, taken when its folder was frozen.
     Bytes(Vec<u8>),
 }
 
@@ -35,19 +40,21 @@ impl OpenEntry {
     /// Does the same as [`Self::open`], for a name in an open folder.
     pub(crate) fn at(place: &Place, kind: StatKind) -> io::Result<Self> {
         if kind == StatKind::Link {
-            // A link that was replaced by another kind of file counts as vanished.
-            let target = place.read_link().map_err(|error| {
-                if error.kind() == ErrorKind::InvalidInput {
-                    ErrorKind::NotFound.into()
-                } else {
-                    error
+            let target = match place.read_link() {
+                // A link that was replaced by another kind of file counts as vanished.
+                Err(error) if error.kind() == ErrorKind::InvalidInput => {
+                    return Err(ErrorKind::NotFound.into());
                 }
-            })?;
+                result => result?,
+            };
             let target = Bytes(target.into_os_string().into_encoded_bytes());
             return Ok(Self { extended: Vec::new(), source: Source::Link(target) });
         }
+
         let is_folder = kind == StatKind::Folder;
         let source = if is_folder { Source::Folder } else { Source::File(disk::open_file(place)?) };
-        Ok(Self { extended: disk::extended_attributes(&place.pinned_path())?, source })
+        let extended = disk::extended_attributes(&place.pinned_path())?;
+
+        Ok(Self { extended, source })
     }
 }

@@ -1,4 +1,8 @@
 //! Descriptions of paths outside of the node's folder.
+//!
+//! An agent may keep data in a *place*: a folder or file elsewhere on the computer, such as the
+//! source of a bind mount. Snapshots contain the place as if it lay in the data folder, under a
+//! path called its *key*. A place is created from a *probe*, which describes what is on the disk.
 
 use std::path::{Path, PathBuf};
 
@@ -17,7 +21,7 @@ pub struct PathProbe {
     pub path: PathBuf,
     /// Symbolic links on the way there, each with the user that owns it.
     pub links: Vec<(PathBuf, u32)>,
-    /// User that owns the entry; for a missing path, the nearest folder.
+    /// User that owns the entry; for a missing path, the owner of the nearest folder.
     pub owner: u32,
     pub kind: PathKind,
     /// Size of the counted files, in bytes.
@@ -26,9 +30,11 @@ pub struct PathProbe {
     pub files: u64,
     /// `false` if the count stopped at its limit.
     pub is_complete: bool,
-    /// `f_fsid` of the file system; for a missing path, that of the nearest folder.
+    /// `f_fsid` of the file system that has the entry, or else the nearest folder.
     pub file_system: u64,
+    /// Free space on that file system.
     pub(crate) free_bytes: u64,
+    /// Device and inode of the entry; `None` for a missing path.
     pub(crate) id: Option<FileId>,
 }
 
@@ -68,8 +74,8 @@ impl PathProbe {
 }
 
 impl OutsidePlace {
-    /// Puts the probed folder or file at `data_path`. `writable` has paths of the data folder, and
-    /// `mount_points` those of all file systems of the computer.
+    /// Puts the probed folder or file at `data_path`. `writable` has paths in the data folder, and
+    /// `mount_points` has the mount points of all file systems of the computer.
     ///
     /// # Errors
     ///
@@ -81,15 +87,23 @@ impl OutsidePlace {
         mount_points: &[PathBuf],
     ) -> Result<Self, ContentError> {
         let key = TreePath::from_path(data_path.as_ref())?;
-        let writable = writable.iter().map(|path| TreePath::from_path(path.as_ref()));
-
-        let inner_mounts = mount_points
+        let writable: Vec<TreePath> = writable
             .iter()
-            .filter_map(|point| TreePath::from_path(point.strip_prefix(&probe.path).ok()?).ok())
-            .filter(|rest| !rest.is_root())
-            .map(|rest| key.concat(&rest))
-            .collect();
-        Ok(Self { key, probe, inner_mounts, writable: writable.collect::<Result<_, _>>()? })
+            .map(|path| TreePath::from_path(path.as_ref()))
+            .collect::<Result<_, _>>()?;
+
+        // Only mounts below the place count. The place itself may well be a mount point.
+        let mut inner_mounts = Vec::new();
+        for point in mount_points {
+            if let Ok(relative) = point.strip_prefix(&probe.path)
+                && let Ok(rest) = TreePath::from_path(relative)
+                && !rest.is_root()
+            {
+                inner_mounts.push(key.concat(&rest));
+            }
+        }
+
+        Ok(Self { key, probe, inner_mounts, writable })
     }
 
     /// Returns the path on this computer.
@@ -109,8 +123,10 @@ impl OutsidePlace {
     #[must_use]
     pub fn protects(&self, path: &[u8]) -> bool {
         let path = TreePath::from_bytes(path);
-        let overlaps = |scope: &TreePath| scope.contains(&path) || path.contains(scope);
-        self.key.contains(&path) && !self.writable.iter().any(overlaps)
+        let has_writable_part =
+            self.writable.iter().any(|scope| scope.contains(&path) || path.contains(scope));
+
+        self.key.contains(&path) && !has_writable_part
     }
 
     /// Returns `true` if the entry at a path of the tree may be written.
@@ -118,13 +134,15 @@ impl OutsidePlace {
         self.writable.iter().any(|scope| scope.contains(path)) && self.mount_at(path).is_none()
     }
 
-    /// Returns the mount point of the other file system that has a path of the tree.
+    /// Returns the inner mount point at or above a path of the tree, if there is one.
     pub(crate) fn mount_at(&self, path: &TreePath) -> Option<&TreePath> {
         self.inner_mounts.iter().find(|point| point.contains(path))
     }
 
-    /// Returns `true` for an entry on another file system, where no table lists the mounts. On
-    /// Linux, the subvolumes of one Btrfs have different devices.
+    /// Returns `true` for an entry on another file system, on systems without a table of mounts.
+    ///
+    /// Linux relies on `inner_mounts` instead, because the subvolumes of one Btrfs file system have
+    /// different devices.
     pub(crate) fn is_on_other_device(&self, stat: &Stat) -> bool {
         !cfg!(target_os = "linux")
             && stat.id().map(|id| id.device) != self.probe.id.map(|id| id.device)
@@ -132,7 +150,9 @@ impl OutsidePlace {
 
     /// Returns the path on this computer for a path of the tree.
     pub(crate) fn on_disk(&self, path: &TreePath) -> PathBuf {
-        let rest = path.strip_prefix(&self.key).filter(|rest| !rest.is_root());
-        rest.map_or_else(|| self.path().to_owned(), |rest| self.path().join(rest.to_path()))
+        match path.strip_prefix(&self.key) {
+            Some(rest) if !rest.is_root() => self.path().join(rest.to_path()),
+            _ => self.path().to_owned(),
+        }
     }
 }

@@ -1,4 +1,8 @@
 //! Owners of trees: durable lists of the trees that the store keeps.
+//!
+//! An *owner* is a name, such as `data/db`, under which a part of the node protects trees from
+//! eviction (O3). Each owner has one file with its name and its trees. The reference counts of the
+//! index are rebuilt from these files after a start.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -33,22 +37,22 @@ impl ContentStore {
     pub fn keep(&self, owner: &str, trees: &[ContentId]) -> Result<(), ContentError> {
         let _owner_lock = self.0.owner_change.lock();
         let _guard = self.guard();
+
         let owners = self.owners()?;
         if owners.get(owner).is_some_and(|kept_trees| kept_trees == trees) {
             return Ok(());
         }
+
         let kept_trees: BTreeSet<ContentId> = owners.into_values().flatten().collect();
         let new_trees: Vec<ContentId> =
             trees.iter().copied().filter(|id| !kept_trees.contains(id)).collect();
         for id in &new_trees {
             self.complete_root(*id)?;
         }
+
         let unsynced = self.retain(&mut *self.index()?, trees);
-        let result = self.sync_objects(&unsynced).and_then(|()| {
-            let damaged = self.index()?.damaged(&new_trees).pop();
-            damaged.map_or(Ok(()), |id| Err(ContentError::Missing(id)))?;
-            Ok(self.write_owner(owner, trees)?)
-        });
+        let result = self.make_durable(owner, trees, &new_trees, &unsynced);
+
         let mut index = self.index()?;
         // Releases the previous list after a success, and undoes the `retain` above after a
         // failure.
@@ -57,6 +61,7 @@ impl ContentStore {
             Err(_) => trees.to_vec(),
         };
         index.release(&released_trees);
+
         result
     }
 
@@ -69,13 +74,22 @@ impl ContentStore {
     /// Returns the owners with a readable list of at least one tree. Does not load the index.
     #[must_use]
     pub fn owners_on_disk(&self) -> Vec<String> {
-        let read = |path: PathBuf| {
-            let (owner, trees) =
-                wire::decode::<(String, Vec<ContentId>)>(&fs::read(&path).ok()?).ok()?;
-            (path.extension().is_none() && !trees.is_empty()).then_some(owner)
-        };
-        let files = fs::read_dir(self.0.folder.join(OWNERS_FOLDER)).into_iter().flatten().flatten();
-        files.filter_map(|file| read(file.path())).collect()
+        let Ok(files) = fs::read_dir(self.0.folder.join(OWNERS_FOLDER)) else { return Vec::new() };
+
+        let mut owners = Vec::new();
+        for file in files.flatten() {
+            // Only the temporary files of unfinished writes have an extension.
+            let path = file.path();
+            if path.extension().is_none()
+                && let Ok(bytes) = fs::read(&path)
+                && let Ok((owner, trees)) = wire::decode::<(String, Vec<ContentId>)>(&bytes)
+                && !trees.is_empty()
+            {
+                owners.push(owner);
+            }
+        }
+
+        owners
     }
 
     /// Ends the effect of [`keep`](Self::keep).
@@ -88,13 +102,16 @@ impl ContentStore {
         if !self.index()?.owners.contains_key(owner) {
             return Ok(());
         }
+
         remove(&self.owner_path(owner))?;
         // Makes the removal durable. If a power failure brought the list back, it would name
         // deleted objects.
         disk::sync_paths(&self.0.folder.join(OWNERS_FOLDER), &[])?;
+
         let mut index = self.index()?;
         let released_trees = index.owners.remove(owner).unwrap_or_default();
         index.release(&released_trees);
+
         Ok(())
     }
 
@@ -122,12 +139,14 @@ impl ContentStore {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(()),
             files => files?,
         };
+
         for file in files {
             let path = file?.path();
             // Skips the temporary files of unfinished writes, which have an extension.
             if path.extension().is_some() {
                 continue;
             }
+
             match wire::decode::<(String, Vec<ContentId>)>(&fs::read(&path)?) {
                 Ok((owner, trees)) => {
                     // The objects were synced before the list was written (O5), so no power failure
@@ -144,38 +163,71 @@ impl ContentStore {
                 }
             }
         }
+
         Ok(())
     }
 
     /// Reads the references of a page; `None` if it is unreadable.
     pub(crate) fn references(&self, id: &ObjectId) -> Option<Vec<Reference>> {
-        let bytes = self.read(id).ok()??;
+        let Ok(Some(bytes)) = self.read(id) else { return None };
         Some(Page::decode(&bytes).map(|page| page.references()).unwrap_or_default())
     }
 
     /// Counts a reference to each tree. Returns the newly kept objects that are not synced.
     fn retain(&self, index: &mut Index, trees: &[ContentId]) -> Vec<ObjectId> {
         let mut unsynced = Vec::new();
-        for id in trees {
-            let is_new = index.unchecked_references(&(*id).into()).is_none();
-            let root = is_new.then(|| self.read(&(*id).into()).ok().flatten()).flatten();
-            let agent = root.and_then(|root| Self::agent_of(&root));
-            let class = if agent.is_some() { Class::Data } else { Class::Unknown };
-            unsynced
-                .extend(index.retain(vec![Reference::root(*id)], class, |id| self.references(id)));
+        for tree in trees {
+            // The objects of a tree that is kept already have their class, so its root is not read.
+            let root_id = ObjectId::from(*tree);
+            let is_new = index.unchecked_references(&root_id).is_none();
+            let class =
+                if is_new && self.is_data_root(&root_id) { Class::Data } else { Class::Unknown };
+
+            let root = vec![Reference::root(*tree)];
+            unsynced.extend(index.retain(root, class, |id| self.references(id)));
         }
+
         unsynced
     }
 
+    /// Returns `true` if an object is readable, and is the root of an agent's data folder.
+    fn is_data_root(&self, id: &ObjectId) -> bool {
+        let Ok(Some(bytes)) = self.read(id) else { return false };
+        Self::agent_of(&bytes).is_some()
+    }
+
+    /// Syncs the `unsynced` objects, and only then writes the owner's list of `trees` (O5).
+    fn make_durable(
+        &self,
+        owner: &str,
+        trees: &[ContentId],
+        new_trees: &[ContentId],
+        unsynced: &[ObjectId],
+    ) -> Result<(), ContentError> {
+        self.sync_objects(unsynced)?;
+
+        // An object may have turned out to be damaged since the new trees were checked.
+        let damaged = self.index()?.damaged(new_trees).pop();
+        if let Some(id) = damaged {
+            return Err(ContentError::Missing(id));
+        }
+
+        Ok(self.write_owner(owner, trees)?)
+    }
+
+    /// Makes objects durable. If that fails, they all count as missing.
     fn sync_objects(&self, objects: &[ObjectId]) -> Result<(), ContentError> {
         if objects.is_empty() {
             return Ok(());
         }
+
+        // The name of a file is durable only once its folder is synced too.
         let mut paths: Vec<PathBuf> = objects.iter().map(|id| self.path(id)).collect();
         let shards: BTreeSet<PathBuf> =
             paths.iter().filter_map(|path| Some(path.parent()?.to_owned())).collect();
         paths.extend(shards);
         let result = disk::sync_paths(&self.0.folder, &paths);
+
         let mut index = self.index()?;
         for id in objects {
             match &result {
@@ -185,6 +237,7 @@ impl ContentStore {
                 Err(_) => index.remove(id),
             }
         }
+
         Ok(result?)
     }
 
@@ -192,9 +245,12 @@ impl ContentStore {
         let owners = self.0.folder.join(OWNERS_FOLDER);
         if !owners.is_dir() {
             folder::create_private(&owners)?;
+
+            // Before the first owner, the folder of the store itself may not be durable yet.
             let parent = self.0.folder.parent().filter(|parent| parent.is_dir());
             disk::sync_paths(&self.0.folder, parent.map(PathBuf::from).as_slice())?;
         }
+
         volume::replace(&self.owner_path(owner), &wire::encode(&(owner, trees)))
     }
 

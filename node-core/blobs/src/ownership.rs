@@ -1,4 +1,8 @@
-//! Owners of the files of a tree, for a copy in a folder that cannot keep them.
+//! Unix users and groups of the files of a tree.
+//!
+//! A copy of a data folder loses its owners if it is written without the rights of `root`. Services
+//! in containers depend on these owners, so this module puts them back: either from a list that was
+//! saved with the copy, or from earlier snapshots of the same folder.
 
 use std::{collections::BTreeMap, io, iter};
 
@@ -39,21 +43,24 @@ impl ContentStore {
     /// [`ContentError::Missing`] if a page is not here, and I/O errors.
     pub fn ownership(&self, id: ContentId) -> Result<FileOwnership, ContentError> {
         let _guard = self.guard();
+
         let mut entries = Vec::<OwnerRun>::new();
         self.visit(id, &TreePath::default(), OnDamage::Fail, |entry| {
             let owner = entry.attributes.owner;
             match entries.last_mut() {
                 Some(run) if run.owner == owner => run.count += 1,
-                Some(_) | None => entries.push(OwnerRun { count: 1, owner }),
+                _ => entries.push(OwnerRun { count: 1, owner }),
             }
             Ok(())
         })?;
+
         let folder = self.root(id)?.folder.and_then(|attributes| attributes.owner);
         Ok(FileOwnership { folder, entries })
     }
 
     /// Returns a tree with the files of the data folder `id`, and the owners of `ownership`. The
-    /// tree is freed unless it is [kept](Self::keep) under a [guard](Self::guard) from before this call.
+    /// tree is freed unless it is [kept](Self::keep) under a [guard](Self::guard) from before this
+    /// call.
     ///
     /// # Errors
     ///
@@ -65,27 +72,29 @@ impl ContentStore {
         ownership: &FileOwnership,
     ) -> Result<StoredFolder, ContentError> {
         let _guard = self.guard();
-        let mismatch = || io::Error::other("the list of owners does not match the files");
         let mut owners =
             ownership.entries.iter().flat_map(|run| iter::repeat_n(run.owner, run.count));
+
         let mut tree = TreeBuilder::new(self, Class::Data);
         self.visit(id, &TreePath::default(), OnDamage::Fail, |mut entry| {
-            entry.attributes.owner = owners.next().ok_or_else(mismatch)?;
+            entry.attributes.owner = owners.next().ok_or_else(mismatch_error)?;
             tree.push(entry, None)
         })?;
         if owners.next().is_some() {
-            return Err(mismatch().into());
+            return Err(mismatch_error());
         }
+
         let root = self.root(id)?;
         let folder = root.folder.map(|folder| Attributes { owner: ownership.folder, ..folder });
-        Ok(tree.finish(root.agent, folder)?.0)
+        let (stored, _leaves) = tree.finish(root.agent, folder)?;
+        Ok(stored)
     }
 
     /// Returns the data folder `id` with the owners of the trees `former`, the newest first.
     ///
-    /// Only files of `user`, who has downloaded them, and files without an owner change. Each gets
-    /// the owner of the same path, or else of the nearest folder, unless that is a folder of root.
-    /// The tree is freed like that of [`Self::put_with_ownership`].
+    /// A file changes only if it has no owner, or belongs to `user`, who has downloaded it. It gets
+    /// the former owner of the same path, or else of the nearest folder, unless that folder
+    /// belonged to `root`. The tree must be kept, as after [`Self::put_with_ownership`].
     ///
     /// # Errors
     ///
@@ -96,16 +105,38 @@ impl ContentStore {
         former: &[ContentId],
         user: Option<u32>,
     ) -> Result<StoredFolder, ContentError> {
-        // An engine creates empty volumes as root, whichever user the service has.
-        let unless_root = |owner: Option<FileOwner>| owner.filter(|owner| owner.user != 0);
-
         let _guard = self.guard();
         let top = TreePath::default();
+        let owners = FormerOwners { by_path: self.owners_by_path(former)?, downloader: user };
+
+        let mut tree = TreeBuilder::new(self, Class::Data);
+        self.visit(id, &top, OnDamage::Fail, |mut entry| {
+            entry.attributes.owner = owners.inherit(&entry.path, entry.attributes.owner);
+            tree.push(entry, None)
+        })?;
+
+        let mut root = self.root(id)?;
+        if let Some(folder) = &mut root.folder {
+            folder.owner = owners.inherit(&top, folder.owner);
+        }
+
+        let (stored, _leaves) = tree.finish(root.agent, root.folder)?;
+        Ok(stored)
+    }
+
+    /// Returns the owner of every path in `trees`. If several trees have a path, the first wins.
+    fn owners_by_path(
+        &self,
+        trees: &[ContentId],
+    ) -> Result<BTreeMap<TreePath, Option<FileOwner>>, ContentError> {
+        let top = TreePath::default();
         let mut owners = BTreeMap::new();
-        for &former in former.iter().rev() {
-            let top_owner = self.root(former)?.folder.and_then(|folder| unless_root(folder.owner));
+
+        for &tree in trees.iter().rev() {
+            let top_owner = self.root(tree)?.folder.and_then(|folder| unless_root(folder.owner));
             owners.insert(top.clone(), top_owner);
-            self.visit(former, &top, OnDamage::Fail, |entry| {
+
+            self.visit(tree, &top, OnDamage::Fail, |entry| {
                 let owner = entry.attributes.owner;
                 let is_folder = entry.kind == EntryKind::Folder;
                 owners.insert(entry.path, if is_folder { unless_root(owner) } else { owner });
@@ -113,23 +144,47 @@ impl ContentStore {
             })?;
         }
 
-        let inherit = |path: &TreePath, own: Option<FileOwner>| {
-            if own.is_some_and(|own| Some(own.user) != user) {
-                return own;
-            }
-            let mut ancestors =
-                iter::successors(Some(path.clone()), |path| (*path != top).then(|| path.parent()));
-            ancestors.find_map(|path| owners.get(&path).copied()).flatten().or(own)
-        };
-        let mut tree = TreeBuilder::new(self, Class::Data);
-        self.visit(id, &top, OnDamage::Fail, |mut entry| {
-            entry.attributes.owner = inherit(&entry.path, entry.attributes.owner);
-            tree.push(entry, None)
-        })?;
-
-        let root = self.root(id)?;
-        let folder =
-            root.folder.map(|folder| Attributes { owner: inherit(&top, folder.owner), ..folder });
-        Ok(tree.finish(root.agent, folder)?.0)
+        Ok(owners)
     }
+}
+
+/// Owners that the files of a data folder had in earlier trees.
+struct FormerOwners {
+    /// `None` for a path that existed, but has no owner to pass on.
+    by_path: BTreeMap<TreePath, Option<FileOwner>>,
+    /// User who owns files only as a result of downloading them.
+    downloader: Option<u32>,
+}
+
+impl FormerOwners {
+    /// Returns the owner that the entry at `path` gets in place of its `present` owner.
+    fn inherit(&self, path: &TreePath, present: Option<FileOwner>) -> Option<FileOwner> {
+        if let Some(owner) = present
+            && Some(owner.user) != self.downloader
+        {
+            return present;
+        }
+
+        // The nearest path that existed before decides.
+        let mut ancestor = path.clone();
+        loop {
+            if let Some(&former) = self.by_path.get(&ancestor) {
+                return former.or(present);
+            }
+            if ancestor.is_root() {
+                return present;
+            }
+            ancestor = ancestor.parent();
+        }
+    }
+}
+
+/// Ignores `root` as the owner of a folder, because a container engine creates empty volumes as
+/// `root`, whichever user the service has.
+fn unless_root(owner: Option<FileOwner>) -> Option<FileOwner> {
+    owner.filter(|owner| owner.user != 0)
+}
+
+fn mismatch_error() -> ContentError {
+    io::Error::other("the list of owners does not match the files").into()
 }

@@ -1,4 +1,8 @@
 //! Stored form of a tree: pages that refer to further pages, and to chunks.
+//!
+//! The root leads through any number of levels of branches to the leaves, which list all entries in
+//! the order of their paths. The levels have nothing to do with the nesting of folders. A page is
+//! identified by the hash of its encoding, so a change to these types changes the ids of all trees.
 
 use covey_types::{ContentId, Name, content::ObjectId, wire};
 use serde::{Deserialize, Serialize};
@@ -14,7 +18,7 @@ pub(crate) enum Page {
     Root(Root),
     /// Pages of the next lower level, in the order of their paths.
     Branch(Vec<Child>),
-    /// Entries in the order of their paths. The folder of each entry is an entry of the tree as well.
+    /// Entries in the order of their paths. The folder of each entry is an entry of the tree too.
     Leaf(Vec<Entry>),
     /// Section of a large file.
     Parts(PartList),
@@ -27,6 +31,7 @@ pub(crate) struct Root {
     pub(crate) agent: Option<Name>,
     /// Attributes of the folder itself, if this is a data folder.
     pub(crate) folder: Option<Attributes>,
+    /// Hash of the names, kinds, bytes and link targets, but not of the attributes.
     pub(crate) digest: ContentId,
     /// Size of all files, in bytes.
     pub(crate) size: u64,
@@ -210,17 +215,26 @@ impl Entry {
         let path = self.path.as_bytes();
         let mut hasher = blake3::Hasher::new();
         hasher.update(&(path.len() as u64).to_le_bytes()).update(path);
+
+        // A letter for each kind keeps entries of different kinds from having the same digest.
         match &self.kind {
-            EntryKind::Folder => hasher.update(b"d"),
-            EntryKind::Link { target } => hasher.update(b"l").update(&target.0),
+            EntryKind::Folder => {
+                hasher.update(b"d");
+            }
+            EntryKind::Link { target } => {
+                hasher.update(b"l").update(&target.0);
+            }
             EntryKind::File { content: FileContent::Inline(bytes), .. } => {
-                hasher.update(b"f").update(&bytes.0)
+                hasher.update(b"f").update(&bytes.0);
             }
             EntryKind::File { content: FileContent::Parts(list), .. } => {
-                let start = hasher.update(&[b'p', list.depth]);
-                list.parts.iter().fold(start, |hasher, part| hasher.update(&part.id.0))
+                hasher.update(&[b'p', list.depth]);
+                for part in &list.parts {
+                    hasher.update(&part.id.0);
+                }
             }
-        };
+        }
+
         hasher.finalize().into()
     }
 }

@@ -1,4 +1,8 @@
 //! Paths in a tree: byte strings that sort in the order of a depth-first walk.
+//!
+//! A path has the same encoding on every system, and its names need not be UTF-8. A tree from
+//! another member may contain any bytes, so its paths are checked before they are used on the disk
+//! (O4).
 
 use std::{
     ffi::OsStr,
@@ -37,13 +41,18 @@ pub(crate) struct PathCheck {
 impl TreePath {
     /// Converts a relative path without `..`.
     pub(crate) fn from_path(path: &Path) -> Result<Self, ContentError> {
-        path.components().try_fold(Self::default(), |prefix, part| match part {
-            Component::Normal(name) => Ok(prefix.join(name)),
-            Component::CurDir => Ok(prefix),
-            Component::ParentDir | Component::RootDir | Component::Prefix(_) => {
-                Err(ContentError::Path { path: path.display().to_string() })
+        let mut tree_path = Self::default();
+        for part in path.components() {
+            match part {
+                Component::Normal(name) => tree_path = tree_path.join(name),
+                Component::CurDir => {}
+                Component::ParentDir | Component::RootDir | Component::Prefix(_) => {
+                    return Err(ContentError::Path { path: path.display().to_string() });
+                }
             }
-        })
+        }
+
+        Ok(tree_path)
     }
 
     /// Wraps the result of [`Self::as_bytes`].
@@ -65,21 +74,29 @@ impl TreePath {
 
     /// Returns the path relative to `folder`; `None` if it is not within that folder.
     pub(crate) fn strip_prefix(&self, folder: &Self) -> Option<Self> {
+        if !folder.contains(self) {
+            return None;
+        }
+
         let rest = self.as_bytes().strip_prefix(folder.as_bytes())?;
-        let rest = rest.strip_prefix(&[SEPARATOR]).unwrap_or(rest);
-        folder.contains(self).then(|| Self::from_bytes(rest))
+        Some(Self::from_bytes(rest.strip_prefix(&[SEPARATOR]).unwrap_or(rest)))
     }
 
     /// Returns the path of the folder with this file; the root for the root itself.
     pub(crate) fn parent(&self) -> Self {
-        Self(Bytes(self.split().0.to_vec()))
+        let (parent, _name) = self.split();
+        Self::from_bytes(parent)
     }
 
     /// Returns the path of the database, if this is named like a journal.
     pub(crate) fn database(&self) -> Option<Self> {
-        let strip = |suffix: &str| self.as_bytes().strip_suffix(suffix.as_bytes());
-        let bytes = JOURNAL_SUFFIXES.into_iter().find_map(strip)?;
-        Some(Self(Bytes(bytes.to_vec()))).filter(Self::is_valid)
+        let stem = JOURNAL_SUFFIXES
+            .into_iter()
+            .find_map(|suffix| self.as_bytes().strip_suffix(suffix.as_bytes()))?;
+
+        // A file that is named just `-wal` would leave an empty name.
+        let database = Self::from_bytes(stem);
+        if database.is_valid() { Some(database) } else { None }
     }
 
     /// Returns the paths of the journals that a database at this path would have.
@@ -94,6 +111,7 @@ impl TreePath {
 
     /// Returns `true` if `other` is this path, or lies below it.
     pub(crate) fn contains(&self, other: &Self) -> bool {
+        // The prefix must end with a whole name: `a` contains `a/b`, but not `ab`.
         let rest = other.as_bytes().strip_prefix(self.as_bytes());
         self.is_root() || matches!(rest, Some([] | [SEPARATOR, ..]))
     }
@@ -105,7 +123,8 @@ impl TreePath {
 
     /// Returns the encoding.
     pub(crate) fn as_bytes(&self) -> &[u8] {
-        &self.0.0
+        let Self(Bytes(bytes)) = self;
+        bytes
     }
 
     /// Returns `true` if every name is a plain path component: not empty, not `.` or `..`, and
@@ -127,7 +146,8 @@ impl TreePath {
     fn split(&self) -> (&[u8], &[u8]) {
         let mut parts = self.as_bytes().rsplitn(2, |byte| *byte == SEPARATOR);
         let name = parts.next().unwrap_or_default();
-        (parts.next().unwrap_or_default(), name)
+        let parent = parts.next().unwrap_or_default();
+        (parent, name)
     }
 }
 
@@ -135,22 +155,30 @@ impl PathCheck {
     /// Checks the next path of a tree.
     pub(crate) fn admit(&mut self, path: &TreePath, is_folder: bool) -> Result<(), ContentError> {
         self.leave_folders(path);
+
         let (parent, name) = path.split();
-        let is_inside = self.folders.last().map_or(&[][..], TreePath::as_bytes) == parent;
+        let is_inside = match self.folders.last() {
+            Some(folder) => folder.as_bytes() == parent,
+            None => parent.is_empty(),
+        };
         let is_relative = path.as_bytes().first() != Some(&SEPARATOR);
-        if !is_valid_name(name) || !is_inside || !is_relative || *path <= self.previous {
+        let is_in_order = *path > self.previous;
+        if !is_valid_name(name) || !is_inside || !is_relative || !is_in_order {
             return Err(path.to_error());
         }
+
         if is_folder {
             self.folders.push(path.clone());
         }
         self.previous.clone_from(path);
+
         Ok(())
     }
 
     /// Returns the folders that lead to the next path and were not admitted, the outermost first.
     pub(crate) fn missing_folders(&mut self, path: &TreePath) -> Vec<TreePath> {
         self.leave_folders(path);
+
         let mut missing = Vec::new();
         let mut folder = path.parent();
         while !folder.is_root() && self.folders.last() != Some(&folder) {
@@ -158,12 +186,16 @@ impl PathCheck {
             missing.push(folder);
             folder = parent;
         }
+
         missing.reverse();
         missing
     }
 
+    /// Forgets the folders that do not lead to `path`.
     fn leave_folders(&mut self, path: &TreePath) {
-        while self.folders.pop_if(|folder| !folder.contains(path)).is_some() {}
+        while self.folders.last().is_some_and(|folder| !folder.contains(path)) {
+            self.folders.pop();
+        }
     }
 }
 
@@ -173,16 +205,22 @@ fn is_valid_name(name: &[u8]) -> bool {
         && (cfg!(unix) || is_valid_on_windows(name))
 }
 
-/// Returns `false` for a name that Windows refuses, alters, or takes for a device (Microsoft, *Naming
-/// Files, Paths, and Namespaces*).
+/// Returns `false` for a name that Windows refuses, alters, or takes for a device (Microsoft,
+/// *Naming Files, Paths, and Namespaces*).
 fn is_valid_on_windows(name: &[u8]) -> bool {
     let Ok(name) = str::from_utf8(name) else { return false };
+
+    let has_reserved_character =
+        name.contains(|character: char| character < ' ' || r#"\:*?"<>|"#.contains(character));
+    let would_be_trimmed = name.ends_with(['.', ' ']);
+
+    // The name of a device is reserved with any extension, as in `nul.txt` or `COM1.log`.
     let stem = name.split('.').next().unwrap_or_default().trim_end().to_ascii_lowercase();
     let port = stem.strip_suffix(|last: char| last.is_ascii_digit());
-    !(name.contains(|character: char| character < ' ' || r#"\:*?"<>|"#.contains(character))
-        || name.ends_with(['.', ' '])
-        || matches!(stem.as_str(), "con" | "prn" | "aux" | "nul")
-        || matches!(port, Some("com" | "lpt")))
+    let is_device = matches!(stem.as_str(), "con" | "prn" | "aux" | "nul")
+        || matches!(port, Some("com" | "lpt"));
+
+    !(has_reserved_character || would_be_trimmed || is_device)
 }
 
 impl Serialize for Bytes {

@@ -1,4 +1,8 @@
-//! Files of a program: combined into one tree, and small enough for a specification or not.
+//! Converts the files of an agent's program between their two forms.
+//!
+//! A small program travels as a list of files inside the agent's specification, and any other
+//! program as a tree in the store. This module combines files from several sources into one tree,
+//! and turns a tree back into such a list if it is small and simple enough.
 
 use std::{
     collections::BTreeMap,
@@ -36,6 +40,7 @@ pub fn append_files(archive: &mut Builder<impl Write>, files: &[SpecFile]) -> io
         header.set_mode(if *executable { 0o755 } else { 0o644 });
         archive.append_data(&mut header, path, &contents[..])?;
     }
+
     Ok(())
 }
 
@@ -51,10 +56,13 @@ impl ContentStore {
         files: &[SpecFile],
     ) -> Result<ContentId, ContentError> {
         let _guard = self.guard();
+
         let mut archive = Builder::new(Vec::new());
         append_files(&mut archive, files)?;
         let source = self.put_archive(archive.into_inner()?.as_slice())?;
-        self.overlay(base, self.entries_at(source, &TreePath::default())?.into_values())
+
+        let additions = self.entries_at(source, &TreePath::default())?;
+        self.overlay(base, additions.into_values())
     }
 
     /// Returns the tree `base` with the file or folder `path` of this computer under `name`. An
@@ -73,10 +81,14 @@ impl ContentStore {
         let _guard = self.guard();
         let is_folder = path.is_dir();
         let source = self.put_tree(path)?;
+
         let top = TreePath::from_path(Path::new(name))?;
-        if !top.parent().is_root() || (top.is_root() && !is_folder) {
+        let is_nested = !top.parent().is_root();
+        let is_unnamed_file = top.is_root() && !is_folder;
+        if is_nested || is_unnamed_file {
             return Err(top.to_error());
         }
+
         let mut entries = Vec::new();
         if is_folder && !top.is_root() {
             entries.push(Entry::folder(top.clone()));
@@ -89,6 +101,7 @@ impl ContentStore {
             };
             entries.push(entry);
         }
+
         self.overlay(Some(base), entries)
     }
 
@@ -103,9 +116,11 @@ impl ContentStore {
         if summary.size > AgentSpec::MAX_FILES_SIZE as u64 || summary.files > MAX_SPEC_FILES {
             return Ok(None);
         }
+
         let mut bytes = Vec::new();
         self.write_archive(id, &mut bytes)?;
         let mut archive = Archive::new(bytes.as_slice());
+
         let mut folders = Vec::new();
         let mut files = Vec::new();
         for member in archive.entries()? {
@@ -116,17 +131,27 @@ impl ContentStore {
                 folders.push(path);
                 continue;
             }
-            let Some(path) = path.to_str().filter(|_| kind.is_file()) else { return Ok(None) };
+            if !kind.is_file() {
+                return Ok(None);
+            }
+            let Some(path) = path.to_str() else { return Ok(None) };
+
             let executable = member.header().mode()? & 0o111 != 0;
             let mut contents = Vec::new();
             member.read_to_end(&mut contents)?;
             files.push(SpecFile { path: path.to_owned(), contents: contents.into(), executable });
         }
+
+        // In a specification, paths count towards the size, and only files imply folders.
         let size: usize = files.iter().map(|file| file.contents.len() + file.path.len()).sum();
         let has_empty_folder = folders
             .iter()
             .any(|folder| !files.iter().any(|file| Path::new(&file.path).starts_with(folder)));
-        Ok((size <= AgentSpec::MAX_FILES_SIZE && !has_empty_folder).then_some(files))
+        if size > AgentSpec::MAX_FILES_SIZE || has_empty_folder {
+            return Ok(None);
+        }
+
+        Ok(Some(files))
     }
 
     /// Returns the tree `base` with `additions`, which list each folder before its files. Hard
@@ -140,7 +165,9 @@ impl ContentStore {
             Some(base) => self.entries_at(base, &TreePath::default())?,
             None => BTreeMap::new(),
         };
+
         for entry in additions {
+            // A file that replaces a folder also replaces everything in that folder.
             let was_folder =
                 entries.get(&entry.path).is_some_and(|old| old.kind == EntryKind::Folder);
             if was_folder && entry.kind != EntryKind::Folder {
@@ -148,6 +175,7 @@ impl ContentStore {
             }
             entries.insert(entry.path.clone(), entry);
         }
+
         let mut tree = TreeBuilder::new(self, Class::Cached);
         for mut entry in entries.into_values() {
             if let EntryKind::File { same_as, .. } = &mut entry.kind {
@@ -155,7 +183,9 @@ impl ContentStore {
             }
             tree.push(entry, None)?;
         }
-        Ok(tree.finish(None, None)?.0.content)
+
+        let (stored, _leaves) = tree.finish(None, None)?;
+        Ok(stored.content)
     }
 }
 

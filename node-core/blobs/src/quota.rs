@@ -1,4 +1,9 @@
 //! Space of the store: the quota, the reserve of the volume, and the deletion of unused objects.
+//!
+//! Two limits apply to new content. The *quota* limits the size of all objects, and the *reserve*
+//! is the free space that must remain on the volume. To stay within both, the store evicts objects
+//! that no owner keeps and no running operation has used (O3). Parameters named `before` are values
+//! of the store's use counter, not times.
 
 use std::{collections::BTreeMap, path::Path, sync::atomic::Ordering};
 
@@ -48,7 +53,12 @@ impl ContentStore {
     ///
     /// I/O errors.
     pub fn set_quota(&self, quota: u64) -> Result<(), ContentError> {
-        if self.0.quota.swap(quota, Ordering::Relaxed) == quota { Ok(()) } else { self.shrink() }
+        let previous = self.0.quota.swap(quota, Ordering::Relaxed);
+        if previous == quota {
+            return Ok(());
+        }
+
+        self.shrink()
     }
 
     /// Returns the quota in bytes.
@@ -76,7 +86,8 @@ impl ContentStore {
     ///
     /// I/O errors.
     pub fn trim(&self) -> Result<(), ContentError> {
-        self.collect_before(self.0.last_trim.swap(self.next_use(), Ordering::Relaxed))?;
+        let previous_trim = self.0.last_trim.swap(self.next_use(), Ordering::Relaxed);
+        self.collect_before(previous_trim)?;
         self.shrink()
     }
 
@@ -91,14 +102,17 @@ impl ContentStore {
     pub fn trim_cache(&self) -> Result<(), ContentError> {
         let before = self.0.last_cache_trim.swap(self.next_use(), Ordering::Relaxed);
         let mut index = self.index()?;
+
         let excess = index.unkept_size().saturating_sub(self.quota() / 5);
-        if excess > 0 && self.0.quota.load(Ordering::Relaxed) == 0 {
+        let has_default_quota = self.0.quota.load(Ordering::Relaxed) == 0;
+        if excess > 0 && has_default_quota {
             self.evict(&mut index, excess, before)?;
         }
+
         Ok(())
     }
 
-    /// Returns the further bytes that fit into the quota and on the volume, in place of the cache.
+    /// Returns how many more bytes fit into the quota and on the volume, if the cache is evicted.
     ///
     /// # Errors
     ///
@@ -109,7 +123,8 @@ impl ContentStore {
         let cache = index.unkept_size();
 
         let in_quota = self.quota_in(space).saturating_add(cache).saturating_sub(index.size());
-        Ok(in_quota.min(space.free.saturating_add(cache).saturating_sub(space.reserve())))
+        let on_volume = space.free.saturating_add(cache).saturating_sub(space.reserve());
+        Ok(in_quota.min(on_volume))
     }
 
     /// Returns the bytes that must be freed before `size` further bytes fit into the quota and on
@@ -121,10 +136,12 @@ impl ContentStore {
     pub fn deficit(&self, size: u64) -> Result<u64, ContentError> {
         let space = VolumeSpace::measure(&self.0.folder);
         let needed_bytes = self.index()?.size().saturating_add(size);
-        Ok(needed_bytes.saturating_sub(self.quota_in(space)).max(space.shortfall(size)))
+        let above_quota = needed_bytes.saturating_sub(self.quota_in(space));
+        Ok(above_quota.max(space.shortfall(size)))
     }
 
-    /// Returns the bytes that each step would free, if an owner released these lists of trees in turn.
+    /// Returns the bytes that each step would free, if an owner released these lists of trees in
+    /// turn.
     ///
     /// # Errors
     ///
@@ -133,8 +150,8 @@ impl ContentStore {
         Ok(self.index()?.freed_by(steps, self.first_guarded_use()))
     }
 
-    /// Returns the size of the chunks of a tree that are missing here, in bytes; `None` while one of
-    /// its pages is missing.
+    /// Returns the size of the chunks of a tree that are missing here, in bytes; `None` while one
+    /// of its pages is missing.
     ///
     /// # Errors
     ///
@@ -144,6 +161,7 @@ impl ContentStore {
             return Ok(None);
         }
 
+        // Lengths are collected by id, so that a chunk that occurs several times counts once.
         let mut lengths: BTreeMap<_, u64> =
             self.missing(id)?.into_iter().map(|id| (id, 0)).collect();
         self.visit(id, &TreePath::default(), OnDamage::Fail, |entry| {
@@ -154,6 +172,7 @@ impl ContentStore {
             }
             Ok(())
         })?;
+
         Ok(Some(lengths.into_values().fold(0, u64::saturating_add)))
     }
 
@@ -167,7 +186,9 @@ impl ContentStore {
         if excess == 0 {
             return Ok(());
         }
-        let freed_bytes = self.evict(index, excess.max(EVICTION_STEP.min(quota / 64)), u64::MAX)?;
+
+        let step = EVICTION_STEP.min(quota / 64);
+        let freed_bytes = self.evict(index, excess.max(step), u64::MAX)?;
         if freed_bytes < above_quota {
             Err(ContentError::NoSpace { needed: needed_bytes - freed_bytes, quota })
         } else if freed_bytes < excess {
@@ -189,8 +210,11 @@ impl ContentStore {
         if shortfall == 0 {
             return Ok(());
         }
+
         let step = EVICTION_STEP.min(self.quota() / 64);
         self.evict(&mut *self.index()?, shortfall.max(step), u64::MAX)?;
+
+        // The file may be on another volume than the store, where the eviction has not helped.
         let space = VolumeSpace::measure(path);
         if space.shortfall(size) > 0 {
             Err(ContentError::Reserve { reserve: space.reserve() })
@@ -211,33 +235,47 @@ impl ContentStore {
     /// Evicts content above the quota or in the reserve, as far as possible.
     fn shrink(&self) -> Result<(), ContentError> {
         let result = self.make_room(&mut *self.index()?, 0);
-        result.or_else(|error| if error.is_full() { Ok(()) } else { Err(error) })
+        match result {
+            // The remaining content is kept or in use.
+            Err(error) if error.is_full() => Ok(()),
+            result => result,
+        }
     }
 
+    /// Deletes the unreferenced objects of data folders that were not used since `before`.
     fn collect_before(&self, before: u64) -> Result<(), ContentError> {
         let garbage = self.index()?.garbage();
         for id in garbage {
             // Locks the index for one object at a time, because a scan may be waiting for the lock
             // while its program is paused.
             let mut index = self.index()?;
-            if index.unused_size(&id, before.min(self.first_guarded_use())).is_some() {
+            let cutoff = before.min(self.first_guarded_use());
+            if index.unused_size(&id, cutoff).is_some() {
                 self.delete(&mut index, &id)?;
             }
         }
+
         Ok(())
     }
 
-    /// Deletes objects that are neither kept, nor guarded, nor used since `before`, until `excess` bytes
-    /// are free or none is left. Returns the number of bytes that were freed.
+    /// Deletes objects that are neither kept, nor guarded, nor used since `before`, until `excess`
+    /// bytes are free or none is left. Returns the number of bytes that were freed.
     fn evict(&self, index: &mut Index, excess: u64, before: u64) -> Result<u64, ContentError> {
-        let size = index.size();
-        for id in index.evictable(before.min(self.first_guarded_use())) {
-            if size - index.size() >= excess {
+        let initial_size = index.size();
+        let cutoff = before.min(self.first_guarded_use());
+
+        for id in index.evictable(cutoff) {
+            if initial_size - index.size() >= excess {
                 break;
             }
             self.delete(index, &id)?;
         }
-        Ok(size - index.size())
+
+        let freed_bytes = initial_size - index.size();
+        if freed_bytes > 0 {
+            tracing::debug!(freed_bytes, "unused content is evicted");
+        }
+        Ok(freed_bytes)
     }
 }
 

@@ -1,5 +1,7 @@
-//! Records of the last known state of folders. A scan or an update skips every file whose stamp
-//! still matches the record.
+//! Records of the last known state of folders.
+//!
+//! A record lists the leaves of a folder's last tree, with a *stamp* for each file: a hash of its
+//! path and metadata. A scan or an update skips every file whose stamp still matches the record.
 
 use std::sync::Arc;
 
@@ -43,11 +45,22 @@ impl FolderRecord {
     /// Returns the leaf that begins with the first of `disk_entries`, if all of its files follow in
     /// `disk_entries` with unchanged stamps.
     pub(crate) fn unchanged_leaf(&self, disk_entries: &[DiskEntry]) -> Option<&RecordedLeaf> {
-        let leaf = self.leaf_of(&disk_entries.first()?.path)?;
-        let files = disk_entries.get(..leaf.stamps.len()).filter(|files| !files.is_empty())?;
-        let is_same =
-            |(file, stamp): (&DiskEntry, &Option<Stamp>)| stamp.is_some() && file.stamp == *stamp;
-        files.iter().zip(&leaf.stamps).all(is_same).then_some(leaf)
+        let first_file = disk_entries.first()?;
+        let leaf = self.leaf_of(&first_file.path)?;
+
+        // A record that was built from a stored tree has no stamps, and so proves nothing.
+        if leaf.stamps.is_empty() {
+            return None;
+        }
+
+        let files = disk_entries.get(..leaf.stamps.len())?;
+        for (file, stamp) in files.iter().zip(&leaf.stamps) {
+            if stamp.is_none() || file.stamp != *stamp {
+                return None;
+            }
+        }
+
+        Some(leaf)
     }
 
     /// Returns `true` if the file is unchanged since the record was made.
@@ -69,25 +82,34 @@ pub(crate) struct Totals {
     /// Sum of the digests of the entries, in two halves. Unlike a hash, a sum does not depend on
     /// the boundaries between leaves, which a change of attributes may move.
     pub(crate) digest: [u128; 2],
+    /// Size of all files, in bytes.
     pub(crate) size: u64,
+    /// Number of files and links.
     pub(crate) files: u64,
 }
 
 impl Totals {
     /// Returns the sums over `entries`.
     pub(crate) fn from_entries(entries: &[Entry]) -> Self {
-        let entry_totals = |entry: &Entry| {
-            let digest = entry.digest();
-            let halves = [digest.first_chunk(), digest.last_chunk()];
-            let digest = halves.map(|half| half.map_or(0, |half| u128::from_le_bytes(*half)));
-            Self { digest, size: entry.size(), files: u64::from(entry.kind != EntryKind::Folder) }
-        };
-        entries.iter().map(entry_totals).fold(Self::default(), Self::add)
+        entries.iter().map(Self::from_entry).fold(Self::default(), Self::add)
+    }
+
+    fn from_entry(entry: &Entry) -> Self {
+        let digest = entry.digest();
+        let low = digest.first_chunk().copied().map_or(0, u128::from_le_bytes);
+        let high = digest.last_chunk().copied().map_or(0, u128::from_le_bytes);
+
+        Self {
+            digest: [low, high],
+            size: entry.size(),
+            files: u64::from(entry.kind != EntryKind::Folder),
+        }
     }
 
     pub(crate) fn add(self, other: Self) -> Self {
         let [low, high] = self.digest;
         let [other_low, other_high] = other.digest;
+
         Self {
             digest: [low.wrapping_add(other_low), high.wrapping_add(other_high)],
             size: self.size.saturating_add(other.size),

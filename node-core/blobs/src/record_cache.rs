@@ -1,4 +1,8 @@
 //! In-memory cache of folder records, and the reader of their entries.
+//!
+//! A record has the stamps (hashes of metadata) that the files of a folder had at its last scan.
+//! The next scan looks up each file here, and reuses the earlier entry if the stamp is the same.
+//! Losing a record only costs time.
 
 use std::{cmp::Reverse, sync::Arc};
 
@@ -54,44 +58,57 @@ impl<'a> RecordReader<'a> {
             };
             self.leaf = Some(leaf.child.id);
         }
-        let index = self.entries.binary_search_by(|entry| entry.path.cmp(&file.path)).ok();
-        Ok(index.and_then(|index| {
-            let is_current = file.stamp.is_some() && leaf.stamps.get(index) == Some(&file.stamp);
-            Some(EarlierEntry { entry: self.entries.get(index)?.clone(), is_current })
-        }))
+
+        let Ok(index) = self.entries.binary_search_by(|entry| entry.path.cmp(&file.path)) else {
+            return Ok(None);
+        };
+        let Some(entry) = self.entries.get(index) else { return Ok(None) };
+
+        let is_current = file.stamp.is_some() && leaf.stamps.get(index) == Some(&file.stamp);
+        Ok(Some(EarlierEntry { entry: entry.clone(), is_current }))
     }
 }
 
 impl ContentStore {
-    /// Returns the record of a folder.
+    /// Returns the record of a folder; always `None` on a system whose folders have no ids.
     pub(crate) fn record(&self, folder: Option<FileId>) -> Option<Arc<FolderRecord>> {
+        let folder = folder?;
         let records = self.0.records.lock();
-        records.iter().find(|record| folder.is_some() && record.folder == folder).cloned()
+        records.iter().find(|record| record.folder == Some(folder)).cloned()
     }
 
     /// Builds a record without stamps from a stored tree. Every file then counts as changed, but
     /// can be compared with its version in that tree.
     pub(crate) fn record_of_tree(&self, id: ContentId) -> Result<FolderRecord, ContentError> {
-        let leaves = match self.root(id) {
+        let children = match self.root(id) {
+            // A lost tree gives an empty record, so that all files are read in full.
             Err(ContentError::Missing(_) | ContentError::Corrupt(_)) => Vec::new(),
             root => self.leaves(&root?)?,
         };
-        let totals = Totals::default();
-        let is_closed = false;
-        let to_leaf =
-            |child| RecordedLeaf { child, totals, is_closed, stamps: Vec::new(), entries: None };
-        Ok(FolderRecord {
-            leaves: leaves.into_iter().map(to_leaf).collect(),
-            ..FolderRecord::default()
-        })
+
+        let leaves = children
+            .into_iter()
+            .map(|child| RecordedLeaf {
+                child,
+                totals: Totals::default(),
+                is_closed: false,
+                stamps: Vec::new(),
+                entries: None,
+            })
+            .collect();
+        Ok(FolderRecord { leaves, ..FolderRecord::default() })
     }
 
     /// Replaces the record of a folder.
     pub(crate) fn remember(&self, mut record: FolderRecord) {
+        // Only the leaves whose files would take longest to read again keep their entries.
         let mut cached_leaves: Vec<_> =
             record.leaves.iter_mut().filter(|leaf| leaf.entries.is_some()).collect();
         cached_leaves.sort_by_key(|leaf| Reverse(leaf.totals.size));
-        cached_leaves.into_iter().skip(MAX_CACHED_LEAVES).for_each(|leaf| leaf.entries = None);
+        for leaf in cached_leaves.into_iter().skip(MAX_CACHED_LEAVES) {
+            leaf.entries = None;
+        }
+
         let mut records = self.0.records.lock();
         records.retain(|existing| existing.folder != record.folder);
         records.truncate(MAX_RECORDS - 1);

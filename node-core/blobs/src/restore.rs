@@ -1,4 +1,8 @@
 //! Writes stored files into a folder.
+//!
+//! A restore creates every file of a tree, and never overwrites a file. If it fails, it removes
+//! what it has written. Changing a folder that already has an earlier version of the files is the
+//! job of the module `update`.
 
 use std::{
     collections::BTreeMap,
@@ -17,7 +21,7 @@ use crate::{
     tree::OnDamage,
 };
 
-/// Entry that was written.
+/// Entry that was written, and may still need its final attributes or have to be removed again.
 #[derive(Debug)]
 struct WrittenEntry {
     kind: StatKind,
@@ -33,15 +37,18 @@ impl ContentStore {
     ///
     /// # Errors
     ///
-    /// [`ContentError::Missing`] if a part of the tree is not here, or was damaged and is deleted. I/O
-    /// errors, also if a file or link exists.
+    /// [`ContentError::Missing`] if a part of the tree is not here, or was damaged and is deleted.
+    /// I/O errors, also if a file or link exists.
     pub fn restore(&self, id: ContentId, folder: &Path) -> Result<(), ContentError> {
         let _guard = self.guard();
         let root = self.complete_root(id)?;
         self.write_tree(id, folder, OnDamage::Fail)
             .map_err(|error| self.attribute_to_damage(id, error))?;
-        let Some(attributes) = root.folder else { return Ok(()) };
-        Ok(set_attributes(&FolderHandle::open(folder)?.root(), &attributes)?)
+
+        if let Some(attributes) = root.folder {
+            set_attributes(&FolderHandle::open(folder)?.root(), &attributes)?;
+        }
+        Ok(())
     }
 
     /// Writes every intact file of a tree into `folder`, as [`restore`](Self::restore) does.
@@ -62,9 +69,17 @@ impl ContentStore {
         place: &Place,
     ) -> Result<(), ContentError> {
         let file = place.create_file()?;
-        self.write_file(content, &file, &place.path).inspect_err(|_| drop(place.remove_file()))
+
+        let result = self.write_file(content, &file, &place.path);
+        if result.is_err() {
+            // The caller needs the error of the write, even if the removal fails too.
+            let _ = place.remove_file();
+        }
+
+        result
     }
 
+    /// Writes the entries of a tree into `folder`, and returns the files that were left out.
     fn write_tree(
         &self,
         id: ContentId,
@@ -73,27 +88,30 @@ impl ContentStore {
     ) -> Result<Vec<LeftOut>, ContentError> {
         folder::create_private(folder)?;
         let handle = FolderHandle::open(folder)?;
+
         let mut written_entries = BTreeMap::new();
         let result = self.visit(id, &TreePath::default(), on_damage, |entry| {
             // `visit` has checked that the path leads through no symbolic link (O4).
             let path = folder.join(entry.path.to_path());
             self.write_entry(&entry, &handle, &mut written_entries).map_err(|error| error.at(&path))
         });
-        // Sets the final modes and times of the folders or, after an error, removes the written
-        // entries as far as possible. Inner entries come first, because the final mode of a folder
-        // may forbid changes in it.
-        for (path, WrittenEntry { kind, mode, modified }) in written_entries.into_iter().rev() {
-            let place = || handle.place(&path);
-            match (&result, kind == StatKind::Folder) {
-                (Ok(_), true) => disk::set_mode_and_time(&place()?, mode, modified)?,
-                (Ok(_), false) => {}
-                (Err(_), true) => drop(place().and_then(|place| place.remove_folder())),
-                (Err(_), false) => drop(place().and_then(|place| place.remove_file())),
+        if result.is_err() {
+            remove_written(&handle, &written_entries);
+            return result;
+        }
+
+        // Folders get their final modes and times last. Inner folders come first, because the final
+        // mode of a folder may forbid changes in it.
+        for (path, entry) in written_entries.iter().rev() {
+            if entry.kind == StatKind::Folder {
+                disk::set_mode_and_time(&handle.place(path)?, entry.mode, entry.modified)?;
             }
         }
+
         result
     }
 
+    /// Creates one file, folder or link, and adds it to `written_entries`.
     fn write_entry(
         &self,
         entry: &Entry,
@@ -101,20 +119,33 @@ impl ContentStore {
         written_entries: &mut BTreeMap<TreePath, WrittenEntry>,
     ) -> Result<(), ContentError> {
         let place = folder.place(&entry.path)?;
-        let is_file =
-            |first| written_entries.get(first).is_some_and(|first| first.kind == StatKind::File);
         let kind = match &entry.kind {
-            EntryKind::Folder => make_folder(&place).map(|()| StatKind::Folder)?,
-            EntryKind::Link { target } => disk::link(target, &place).map(|()| StatKind::Link)?,
-            EntryKind::File { same_as: Some(first), .. } if is_file(first) => {
-                place.create_hard_link(&folder.place(first)?).map(|()| StatKind::File)?
+            EntryKind::Folder => {
+                make_folder(&place)?;
+                StatKind::Folder
             }
-            EntryKind::File { content, .. } => {
-                self.create_file(content, &place).map(|()| StatKind::File)?
+            EntryKind::Link { target } => {
+                disk::link(target, &place)?;
+                StatKind::Link
+            }
+            EntryKind::File { content, same_as } => {
+                // A hard link may lead only to a regular file that this restore has written.
+                if let Some(first) = same_as
+                    && let Some(written) = written_entries.get(first)
+                    && written.kind == StatKind::File
+                {
+                    place.create_hard_link(&folder.place(first)?)?;
+                } else {
+                    self.create_file(content, &place)?;
+                }
+                StatKind::File
             }
         };
+
+        // The entry is recorded at once, so that it is removed if its attributes cannot be set.
         let Attributes { mode, modified, .. } = entry.attributes;
         written_entries.insert(entry.path.clone(), WrittenEntry { kind, mode, modified });
+
         disk::set_owner_and_extended(&place, &entry.attributes)?;
         match kind {
             StatKind::File => disk::set_mode_and_time(&place, mode, modified)?,
@@ -124,6 +155,7 @@ impl ContentStore {
             }
             StatKind::Folder | StatKind::Link | StatKind::Special => {}
         }
+
         Ok(())
     }
 }
@@ -134,6 +166,21 @@ pub(crate) fn set_attributes(place: &Place, attributes: &Attributes) -> io::Resu
     disk::set_mode_and_time(place, attributes.mode, attributes.modified)
 }
 
+/// Removes the entries of a failed restore as far as possible, each folder after its files.
+fn remove_written(folder: &FolderHandle, written_entries: &BTreeMap<TreePath, WrittenEntry>) {
+    for (path, entry) in written_entries.iter().rev() {
+        let Ok(place) = folder.place(path) else { continue };
+
+        // Errors are expected: a folder may have existed before, and contain other files.
+        let _ = if entry.kind == StatKind::Folder {
+            place.remove_folder()
+        } else {
+            place.remove_file()
+        };
+    }
+}
+
+/// Creates a folder, unless it exists. Fails if a file or link has its name.
 fn make_folder(place: &Place) -> io::Result<()> {
     match place.create_folder() {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => {

@@ -1,4 +1,11 @@
 //! Reads folders and files into the store.
+//!
+//! A scan first lists all files, and then stores them in the order of their paths. For a data
+//! folder, it records a *stamp* (a hash of the metadata) for each file, so that the next scan reads
+//! only the files whose stamps have changed.
+//!
+//! A program is paused while a consistent snapshot of its folder is taken. To shorten the pause,
+//! the folder can be *frozen*: the changed files are cloned, and read after the program resumes.
 
 mod estimate;
 mod source;
@@ -50,6 +57,7 @@ pub struct FrozenFolder {
 
 #[derive(Debug)]
 enum FrozenState {
+    /// The files were not cloned, so the scan has run to its end.
     Stored(StoredFolder),
     /// Scan that holds clones of the changed files.
     Captured(Box<Scan>),
@@ -62,9 +70,11 @@ pub(crate) struct Scan {
     folder: FolderHandle,
     /// Proxy that lists and opens the files in place of `folder`.
     proxy: Option<ProxySession>,
+    /// Folders and files elsewhere on the computer that count as parts of `folder`.
     places: Option<ScannedPlaces>,
     stamp_file: Option<StampFile>,
     progress: Arc<CopyProgress>,
+    /// Device and inode of `folder`.
     identity: Option<FileId>,
     /// Agent and folder attributes, if this is a data folder.
     data: Option<(Name, Attributes)>,
@@ -103,14 +113,14 @@ impl ContentStore {
         path: &Path,
     ) -> Result<ContentId, ContentError> {
         let _guard = self.guard();
-        Ok(Scan::of(self, ScanSource { proxy, ..ScanSource::new(path) }, None, None)?
-            .finish()?
-            .content)
+        let source = ScanSource { proxy, ..ScanSource::new(path) };
+        let stored = Scan::of(self, source, None, None)?.finish()?;
+        Ok(stored.content)
     }
 
-    /// Stores the data folder of an agent as [`put_tree`](Self::put_tree) stores other folders. The tree
-    /// names the agent, and the owners of the files. It is freed unless it is [kept](Self::keep) under a
-    /// [guard](Self::guard) from before this call.
+    /// Stores the data folder of an agent as [`put_tree`](Self::put_tree) stores other folders. The
+    /// tree names the agent, and the owners of the files. It is freed unless it is
+    /// [kept](Self::keep) under a [guard](Self::guard) from before this call.
     ///
     /// `exclude` has glob patterns of paths relative to the folder, such as `cache/**`. `last` is
     /// the previous snapshot of the folder; without it, all files are read. With it, a file is read
@@ -160,10 +170,12 @@ impl ContentStore {
     ) -> Result<FrozenFolder, ContentError> {
         let _guard = self.guard();
         let mut scan = Scan::of(self, source, Some(agent), last)?;
+
         // With a start time of zero, no file gets a new stamp. A new stamp needs a sync, which
         // would prolong the pause of the program.
         scan.started = Wall(0);
         scan.captured_files = scan.capture_changes()?;
+
         let state = match scan.captured_files {
             Some(_) => FrozenState::Captured(Box::new(scan)),
             None => FrozenState::Stored(scan.finish()?),
@@ -178,11 +190,14 @@ impl ContentStore {
     /// See [`ContentError`].
     pub fn put_bytes(&self, name: &str, bytes: &[u8]) -> Result<ContentId, ContentError> {
         let _guard = self.guard();
+        let path = TreePath::default().join(name.as_ref());
         let kind = EntryKind::File { content: self.put_file(bytes, Class::Cached)?, same_as: None };
         let attributes = Attributes { mode: 0o644, modified: Some(0), ..Attributes::default() };
+
         let mut tree = TreeBuilder::new(self, Class::Cached);
-        tree.push(Entry { path: TreePath::default().join(name.as_ref()), attributes, kind }, None)?;
-        Ok(tree.finish(None, None)?.0.content)
+        tree.push(Entry { path, attributes, kind }, None)?;
+        let (stored, _leaves) = tree.finish(None, None)?;
+        Ok(stored.content)
     }
 }
 
@@ -218,6 +233,7 @@ impl Scan {
         Self::of(store, ScanSource { exclude, ..ScanSource::new(path) }, agent, last)
     }
 
+    /// Lists the files of `source`, and finds the record of the previous scan.
     fn of(
         store: &ContentStore,
         source: ScanSource<'_>,
@@ -227,20 +243,23 @@ impl Scan {
         let ScanSource { folder: path, exclude, proxy, .. } = source;
         let started = clock::wall();
         let with_path = |error: io::Error| ContentError::from(error).at(path);
-        let mut folder = fs::canonicalize(path).map_err(with_path)?;
-        let stat = Stat::at(&folder).map_err(with_path)?;
-        let attributes = Attributes {
-            modified: None,
-            ..attributes(&stat, disk::extended_attributes(&folder).map_err(with_path)?, true)
-        };
+
+        let mut real_path = fs::canonicalize(path).map_err(with_path)?;
+        let stat = Stat::at(&real_path).map_err(with_path)?;
+        let extended = disk::extended_attributes(&real_path).map_err(with_path)?;
+        let attributes = Attributes { modified: None, ..attributes(&stat, extended, true) };
+
+        // A single file is scanned as if it were the only entry of its folder.
         let mut single_file = None;
         if stat.kind != StatKind::Folder {
-            let name = TreePath::default().join(folder.file_name().unwrap_or_default());
+            let name = TreePath::default().join(real_path.file_name().unwrap_or_default());
             single_file = Some(DiskEntry::new(name, stat, None));
-            folder.pop();
+            real_path.pop();
         }
-        let folder = FolderHandle::open(&folder).map_err(with_path)?;
+
+        let folder = FolderHandle::open(&real_path).map_err(with_path)?;
         let proxy = proxy.map(|proxy| proxy.session(folder.path())).transpose()?;
+
         let mut disk_entries = match (single_file, &proxy) {
             (Some(file), _) => vec![file],
             (None, Some(proxy)) => proxy.walk(&folder, exclude)?,
@@ -253,7 +272,8 @@ impl Scan {
         let stamp_file = source.stamp_file.map(StampFile::new).transpose()?;
         let record = match &stamp_file {
             Some(file) => file.record(store),
-            None => last.and(store.record(identity)),
+            None if last.is_some() => store.record(identity),
+            None => None,
         };
         let previous_record = match (record, last) {
             (Some(record), _) => record,
@@ -283,20 +303,47 @@ impl Scan {
         if self.data.is_some() {
             self.sync_changes()?;
         }
+
         let store = self.store.clone();
-        let previous_record = Arc::clone(&self.previous_record);
-        let disk_entries = mem::take(&mut self.disk_entries);
         let class = self.class();
         let mut tree = TreeBuilder::new(&store, class);
+        let stamped_bytes = self.add_entries(&mut tree)?;
+
+        // Fails if the folder was renamed or replaced during the scan, because its files would then
+        // seem to have vanished.
+        if self.captured_files.is_none() && Stat::at(self.folder.path())?.id() != self.identity {
+            return Err(ContentError::Io(ErrorKind::NotFound.into()).at(self.folder.path()));
+        }
+
+        let (agent, attributes) = self.data.unzip();
+        let (stored, leaves) = tree.finish(agent, attributes)?;
+        if let Some(file) = &self.stamp_file {
+            file.remember(&store, leaves, stamped_bytes);
+        } else if class == Class::Data {
+            store.remember(FolderRecord { folder: self.identity, is_written: false, leaves });
+        }
+
+        Ok(stored)
+    }
+
+    /// Adds all listed files to `tree`. Returns the total size of the files that got a new stamp.
+    fn add_entries(&mut self, tree: &mut TreeBuilder<'_>) -> Result<u64, ContentError> {
+        let store = self.store.clone();
+        let class = self.class();
+        let previous_record = Arc::clone(&self.previous_record);
+        let disk_entries = mem::take(&mut self.disk_entries);
         let mut reader = RecordReader::new(&store, &previous_record);
         let mut linked_contents = BTreeMap::new();
-        let mut rest = disk_entries.as_slice();
+
         let total_bytes = disk_entries.iter().map(DiskEntry::file_size).sum();
-        let (mut done_bytes, mut stamped_bytes) = (0, 0);
+        let mut done_bytes = 0;
+        let mut stamped_bytes = 0;
         self.progress.total_bytes.store(total_bytes, Ordering::Relaxed);
 
+        let mut rest = disk_entries.as_slice();
         while let [file, tail @ ..] = rest {
             self.progress.done_bytes.store(done_bytes, Ordering::Relaxed);
+
             // Reuses a whole leaf of the previous tree if its files are unchanged and its objects
             // are still stored.
             if tree.is_between_leaves()
@@ -309,6 +356,8 @@ impl Scan {
                 tree.push_leaf(leaf.clone());
                 continue;
             }
+
+            // Otherwise, the entry of this one file is reused on the same conditions.
             rest = tail;
             let previous = reader.entry(file)?;
             let is_current = previous.as_ref().is_some_and(|previous| previous.is_current);
@@ -318,51 +367,56 @@ impl Scan {
                 }
                 previous => self.read(file, previous.as_ref(), &mut linked_contents)?,
             };
-            let stamp = file.stamp.filter(|_| is_current || file.is_older_than(self.started));
-            entry.map_or(Ok(()), |entry| tree.push(entry, stamp))?;
+
+            // A file that changed very recently gets no stamp, because another write within the
+            // same tick of the file system's clock would go unnoticed.
+            let is_settled = is_current || file.is_older_than(self.started);
+            let stamp = if is_settled { file.stamp } else { None };
+            if let Some(entry) = entry {
+                tree.push(entry, stamp)?;
+            }
 
             done_bytes += file.file_size();
-            stamped_bytes += if stamp.is_some() && !is_current { file.file_size() } else { 0 };
+            if stamp.is_some() && !is_current {
+                stamped_bytes += file.file_size();
+            }
         }
-        self.progress.done_bytes.store(total_bytes, Ordering::Relaxed);
 
-        // Fails if the folder was renamed or replaced during the scan, because its files would then
-        // seem to have vanished.
-        if self.captured_files.is_none() && Stat::at(self.folder.path())?.id() != self.identity {
-            return Err(
-                ContentError::from(io::Error::from(ErrorKind::NotFound)).at(self.folder.path())
-            );
-        }
-        let (agent, attributes) = self.data.unzip();
-        let (stored, leaves) = tree.finish(agent, attributes)?;
-        if let Some(file) = &self.stamp_file {
-            file.remember(&store, leaves, stamped_bytes);
-        } else if class == Class::Data {
-            store.remember(FolderRecord { folder: self.identity, is_written: false, leaves });
-        }
-        Ok(stored)
+        self.progress.done_bytes.store(total_bytes, Ordering::Relaxed);
+        Ok(stamped_bytes)
     }
 
     /// Syncs the files that get a new stamp. A write to mapped memory updates the times of a file
     /// only if the memory page was clean, so without the sync such a write could go unnoticed.
     fn sync_changes(&self) -> io::Result<()> {
-        let gets_stamp = |file: &&DiskEntry| {
-            file.stat.kind == StatKind::File
-                && file.is_older_than(self.started)
-                && !self.previous_record.is_current(file)
-        };
-        let files = self.disk_entries.iter().filter(gets_stamp);
-        if files.clone().nth(disk::MAX_SINGLE_SYNCS).is_some() {
-            self.places.iter().try_for_each(ScannedPlaces::sync)?;
+        let files: Vec<&DiskEntry> = self
+            .disk_entries
+            .iter()
+            .filter(|file| self.gets_new_stamp(file))
+            .take(disk::MAX_SINGLE_SYNCS + 1)
+            .collect();
+
+        if files.len() > disk::MAX_SINGLE_SYNCS {
+            if let Some(places) = &self.places {
+                places.sync()?;
+            }
             return disk::sync_volume(self.folder.path());
         }
+
         for file in files {
             // A file that cannot be opened is skipped here; `open` reports the error later.
-            if let Ok(Some(OpenEntry { source: Source::File(file), .. })) = self.open(file) {
-                file.sync_data()?;
+            if let Ok(Some(OpenEntry { source: Source::File(handle), .. })) = self.open(file) {
+                handle.sync_data()?;
             }
         }
+
         Ok(())
+    }
+
+    fn gets_new_stamp(&self, file: &DiskEntry) -> bool {
+        file.stat.kind == StatKind::File
+            && file.is_older_than(self.started)
+            && !self.previous_record.is_current(file)
     }
 
     fn class(&self) -> Class {
@@ -380,48 +434,61 @@ impl Scan {
     ) -> Result<Option<Entry>, ContentError> {
         let open_entry = match &mut self.captured_files {
             Some(captured_files) => {
-                let lost_error =
-                    || io::Error::other("a part of the previous snapshot was lost meanwhile");
-                Some(captured_files.remove(&file.path).ok_or_else(lost_error)?)
+                // An unchanged file was not captured, and the program may have written to it since.
+                let captured = captured_files.remove(&file.path).ok_or_else(|| {
+                    io::Error::other("a part of the previous snapshot was lost meanwhile")
+                })?;
+                Some(captured)
             }
             None => self.open(file)?,
         };
+
         let Some(OpenEntry { extended, source }) = open_entry else { return Ok(None) };
-        let store = &self.store;
+
+        let kind = self
+            .store_source(file, source, previous, linked_contents)
+            .map_err(|error| error.at(&self.folder.path().join(file.path.to_path())))?;
+        let attributes = attributes(&file.stat, extended, self.data.is_some());
+
+        Ok(Some(Entry { path: file.path.clone(), attributes, kind }))
+    }
+
+    /// Stores the content of the open `file` in the cheapest way; see `read` for the parameters.
+    fn store_source(
+        &self,
+        file: &DiskEntry,
+        source: Source,
+        previous: Option<&Entry>,
+        linked_contents: &mut BTreeMap<FileId, FileContent>,
+    ) -> Result<EntryKind, ContentError> {
         let class = self.class();
-        let id = file.stat.id().filter(|_| file.stat.has_hard_links());
-        let to_file_kind = |content: Result<FileContent, ContentError>| {
-            let content =
-                content.map_err(|error| error.at(&self.folder.path().join(file.path.to_path())))?;
-            Ok::<_, ContentError>(EntryKind::File { content, same_as: file.same_as.clone() })
+        let link_id = if file.stat.has_hard_links() { file.stat.id() } else { None };
+        let linked_content = link_id.and_then(|id| linked_contents.get(&id));
+
+        let content = match (source, linked_content) {
+            (Source::Folder, _) => return Ok(EntryKind::Folder),
+            (Source::Link(target), _) => return Ok(EntryKind::Link { target }),
+            (Source::File(_) | Source::Bytes(_), Some(content)) => content.clone(),
+            (Source::Bytes(bytes), None) => self.store.put_file(bytes.as_slice(), class)?,
+            (Source::File(reader), None) => {
+                if let Some(FileContent::Parts(parts)) = previous.and_then(Entry::content)
+                    && parts.size() >= LARGE_FILE_SIZE
+                {
+                    self.store.put_version(&reader, parts, class)?
+                } else {
+                    let counted = CountedReader { reader, progress: &self.progress };
+                    self.store.put_file(counted, class)?
+                }
+            }
         };
-        let kind = match (
-            source,
-            id.and_then(|id| linked_contents.get(&id)),
-            previous.and_then(Entry::content),
-        ) {
-            (Source::Folder, ..) => EntryKind::Folder,
-            (Source::Link(target), ..) => EntryKind::Link { target },
-            (Source::File(_) | Source::Bytes(_), Some(content), _) => {
-                to_file_kind(Ok(content.clone()))?
-            }
-            (Source::File(source), None, Some(FileContent::Parts(parts)))
-                if parts.size() >= LARGE_FILE_SIZE =>
-            {
-                to_file_kind(store.put_version(&source, parts, class))?
-            }
-            (Source::File(source), None, _) => {
-                to_file_kind(store.put_file(CountedReader(source, &self.progress), class))?
-            }
-            (Source::Bytes(source), None, _) => to_file_kind(store.put_file(&*source, class))?,
-        };
-        if let (Some(id), EntryKind::File { content: content @ FileContent::Parts(_), .. }) =
-            (id, &kind)
+
+        if let Some(id) = link_id
+            && matches!(content, FileContent::Parts(_))
         {
             linked_contents.insert(id, content.clone());
         }
-        let attributes = attributes(&file.stat, extended, self.data.is_some());
-        Ok(Some(Entry { path: file.path.clone(), attributes, kind }))
+
+        Ok(EntryKind::File { content, same_as: file.same_as.clone() })
     }
 
     /// Opens a file; `None` if it has vanished. A vanished folder still gets an entry, because it
@@ -435,12 +502,14 @@ impl Scan {
             (None, Some(proxy)) => proxy.open(&file.path, kind),
             (None, None) => OpenEntry::open(&self.folder, &file.path, kind),
         };
+
         match result {
-            Err(error) if walk::has_vanished(&error) => {
-                let folder = OpenEntry { extended: Vec::new(), source: Source::Folder };
-                Ok(Some(folder).filter(|_| kind == StatKind::Folder))
+            Ok(entry) => Ok(Some(entry)),
+            Err(error) if !walk::has_vanished(&error) => Err(ContentError::from(error).at(&path)),
+            Err(_) if kind == StatKind::Folder => {
+                Ok(Some(OpenEntry { extended: Vec::new(), source: Source::Folder }))
             }
-            result => result.map(Some).map_err(|error| ContentError::from(error).at(&path)),
+            Err(_) => Ok(None),
         }
     }
 
@@ -450,18 +519,22 @@ impl Scan {
         if self.disk_entries.iter().all(|file| file.stat.size < LARGE_FILE_SIZE) {
             return Ok(None);
         }
-        let changed_files =
-            self.disk_entries.iter().filter(|file| !self.previous_record.is_current(file));
-        let mut changed_files: Vec<&DiskEntry> =
-            changed_files.take(MAX_CAPTURED_FILES + 1).collect();
+
+        let mut changed_files: Vec<&DiskEntry> = self
+            .disk_entries
+            .iter()
+            .filter(|file| !self.previous_record.is_current(file))
+            .take(MAX_CAPTURED_FILES + 1)
+            .collect();
+        let has_large_change = changed_files.iter().any(|file| file.stat.size >= LARGE_FILE_SIZE);
+        if changed_files.len() > MAX_CAPTURED_FILES || !has_large_change {
+            return Ok(None);
+        }
+
         // The largest file comes first, so that a file system without reflinks is detected before
         // anything is copied.
         changed_files.sort_by_key(|file| Reverse(file.stat.size));
-        if changed_files.len() > MAX_CAPTURED_FILES
-            || changed_files.first().is_none_or(|file| file.stat.size < LARGE_FILE_SIZE)
-        {
-            return Ok(None);
-        }
+
         let mut captured_files = BTreeMap::new();
         for file in changed_files {
             let Some(mut open_entry) = self.open(file)? else { return Ok(None) };
@@ -478,17 +551,24 @@ impl Scan {
             }
             captured_files.insert(file.path.clone(), open_entry);
         }
+
+        // All other files will be taken from the previous tree, which must therefore be complete.
         let leaves =
             self.previous_record.leaves.iter().map(|leaf| leaf.child.reference()).collect();
-        Ok(self.store.has_all(leaves, Class::Data)?.then_some(captured_files))
+        if !self.store.has_all(leaves, Class::Data)? {
+            return Ok(None);
+        }
+
+        Ok(Some(captured_files))
     }
 }
 
-/// Returns the attributes of an entry.
+/// Returns the attributes of an entry; the owner is included only if `has_owner` is set.
 fn attributes(stat: &Stat, extended: Vec<(Bytes, Bytes)>, has_owner: bool) -> Attributes {
-    let owner = stat.inode.filter(|_| has_owner).map(|inode| inode.owner);
+    let owner = if has_owner { stat.inode.map(|inode| inode.owner) } else { None };
     if stat.kind == StatKind::Link {
         return Attributes { mode: 0o777, modified: None, owner, extended };
     }
+
     Attributes { mode: stat.mode, modified: Some(stat.modified), owner, extended }
 }

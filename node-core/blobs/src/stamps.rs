@@ -1,4 +1,7 @@
 //! Tells the files that a program wrote from those that it was given.
+//!
+//! The sizes and times of all files are recorded before the program runs. Afterwards, the files
+//! that still have these *stamps* can be deleted, which leaves only what the program has written.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -24,7 +27,9 @@ pub struct FolderStamps(BTreeMap<TreePath, FileStamp>);
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct FileStamp {
     size: u64,
+    /// Time of the last modification, in nanoseconds since 1970.
     modified: i64,
+    /// Time of the last change to the inode, in the same unit; `None` on systems without inodes.
     changed: Option<i64>,
 }
 
@@ -35,13 +40,15 @@ impl FolderStamps {
     ///
     /// I/O errors.
     pub fn read(folder: &Path) -> Result<Self, ContentError> {
-        let entries = walk::walk(&FolderHandle::open(folder)?, &[])?.into_iter();
-        Ok(Self(entries.map(|entry| (entry.path, FileStamp::of(&entry.stat))).collect()))
+        let entries = walk::walk(&FolderHandle::open(folder)?, &[])?;
+        let stamps =
+            entries.into_iter().map(|entry| (entry.path, FileStamp::of(&entry.stat))).collect();
+        Ok(Self(stamps))
     }
 
     /// Deletes the files that have not changed since they were listed, and entries without data:
-    /// sockets, pipes and caches of Python. New folders stay, because a database needs even its empty
-    /// ones. Returns `true` if a written file remains.
+    /// sockets, pipes and caches of Python. New folders stay, because a database needs even its
+    /// empty ones. Returns `true` if a written file remains.
     ///
     /// # Errors
     ///
@@ -51,30 +58,33 @@ impl FolderStamps {
         let folder = FolderHandle::open(folder)?;
         let entries = walk::walk(&folder, &[])?;
 
-        // A database and its journals count as one file.
-        let group_of = |path: &TreePath| path.database().unwrap_or_else(|| path.clone());
-        let has_changed =
-            |entry: &&DiskEntry| self.0.get(&entry.path) != Some(&FileStamp::of(&entry.stat));
-        let changed_groups: BTreeSet<TreePath> =
-            entries.iter().filter(has_changed).map(|entry| group_of(&entry.path)).collect();
-
-        let mut has_written_file = false;
-        for DiskEntry { path, stat, .. } in entries.into_iter().rev() {
-            let is_written = changed_groups.contains(&group_of(&path))
-                && !path.parent().to_path().ends_with(PYTHON_CACHE);
-            // An entry that cannot be deleted does no harm.
-            match stat.kind {
-                StatKind::File | StatKind::Link if is_written => has_written_file = true,
-                StatKind::Folder
-                    if !self.0.contains_key(&path) && !path.to_path().ends_with(PYTHON_CACHE) => {}
-                StatKind::Folder => {
-                    drop(folder.place(&path).and_then(|place| place.remove_folder()));
-                }
-                StatKind::File | StatKind::Link | StatKind::Special => {
-                    drop(folder.place(&path).and_then(|place| place.remove_file()));
-                }
+        let mut changed_groups = BTreeSet::new();
+        for entry in &entries {
+            if self.0.get(&entry.path) != Some(&FileStamp::of(&entry.stat)) {
+                changed_groups.insert(group_of(&entry.path));
             }
         }
+
+        // In reverse order, a folder comes after its files. Errors are ignored, because an entry
+        // that cannot be deleted does no harm, and a folder with written files has to stay.
+        let mut has_written_file = false;
+        for DiskEntry { path, stat, .. } in entries.into_iter().rev() {
+            if stat.kind == StatKind::Folder {
+                let is_new = !self.0.contains_key(&path);
+                if !is_new || is_python_cache(&path) {
+                    let _ = folder.place(&path).and_then(|place| place.remove_folder());
+                }
+                continue;
+            }
+
+            let may_be_data = stat.kind != StatKind::Special && !is_python_cache(&path.parent());
+            if may_be_data && changed_groups.contains(&group_of(&path)) {
+                has_written_file = true;
+            } else {
+                let _ = folder.place(&path).and_then(|place| place.remove_file());
+            }
+        }
+
         Ok(has_written_file)
     }
 }
@@ -84,6 +94,16 @@ impl FileStamp {
         let changed = stat.inode.map(|inode| inode.changed);
         Self { size: stat.size, modified: stat.modified, changed }
     }
+}
+
+/// Returns the path under which a file's changes count. A database and its journals count as one
+/// file.
+fn group_of(path: &TreePath) -> TreePath {
+    path.database().unwrap_or_else(|| path.clone())
+}
+
+fn is_python_cache(folder: &TreePath) -> bool {
+    folder.to_path().ends_with(PYTHON_CACHE)
 }
 
 #[cfg(test)]

@@ -1,4 +1,8 @@
 //! The [`ContentStore`]: objects on the disk.
+//!
+//! An *object* is a chunk of a file or a page of a tree. Each object is one file that is named by
+//! its hash, in a subfolder (a *shard*) that is named by the first byte of the hash. This module
+//! reads, verifies and writes single objects; the other modules build trees on top of it.
 
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -67,14 +71,15 @@ impl ContentStore {
     /// Maximum length of an object in bytes.
     pub const MAX_OBJECT_LEN: usize = 256 << 10;
 
-    /// Opens the store in `folder` with a quota in bytes; 0 stands for half of the volume. The first
-    /// operation lists the objects.
+    /// Opens the store in `folder` with a quota in bytes; 0 stands for half of the volume. The
+    /// first operation lists the objects.
     ///
     /// # Errors
     ///
     /// The folder cannot be created.
     pub fn open(folder: PathBuf, quota: u64) -> io::Result<Self> {
         folder::create_private(&folder)?;
+
         Ok(Self(Arc::new(StoreInner {
             folder,
             quota: AtomicU64::new(quota),
@@ -105,6 +110,7 @@ impl ContentStore {
         if self.index()?.touch(id, self.next_use(), Class::Unknown).is_none() {
             return Ok(None);
         }
+
         self.read_verified(id)
     }
 
@@ -118,6 +124,7 @@ impl ContentStore {
         if hash(bytes) != *id {
             return Err(ContentError::Corrupt(*id));
         }
+
         self.add(*id, bytes, Class::Unknown)
     }
 
@@ -144,10 +151,12 @@ impl ContentStore {
             self.index()?.mark_verified(id);
             return Ok(Some(bytes));
         }
+
         let mut index = self.index()?;
         if !index.has(id) {
             return Ok(None);
         }
+
         // Reads again under the lock, because another thread may have rewritten the object
         // meanwhile.
         match self.read(id) {
@@ -163,21 +172,26 @@ impl ContentStore {
             }
             Err(error) => return Err(error.into()),
         }
+
         // One damaged object suggests that the disk has damaged others.
         index.mark_all_unverified();
         Ok(None)
     }
 
+    /// Stores an object whose hash is known to be `id`, unless it is here already.
     fn add(&self, id: ObjectId, bytes: &[u8], class: Class) -> Result<(), ContentError> {
         if self.contains(&id, class)? {
             return Ok(());
         }
+
         let size = bytes.len() as u64;
         let mut index = self.index()?;
         let is_repair = index.is_needed_but_missing(&id);
         if !(is_repair && self.has_room_for_repair(size)) {
             self.make_room(&mut index, size)?;
         }
+
+        // A repaired object is synced at once, because it belongs to a kept tree (O5).
         self.write(&self.path(&id), bytes, is_repair)?;
         self.register(&mut index, id, size, class);
         Ok(())
@@ -187,9 +201,9 @@ impl ContentStore {
     /// its children become kept too.
     pub(crate) fn register(&self, index: &mut Index, id: ObjectId, size: u64, class: Class) {
         index.add(id, size, self.next_use(), class);
-        let read = |id: &ObjectId| self.references(id);
-        let references = index.expand(&id, read);
-        index.retain(references, class, read);
+
+        let children = index.expand(&id, |page| self.references(page));
+        index.retain(children, class, |page| self.references(page));
     }
 
     /// Deletes an object.
@@ -202,8 +216,10 @@ impl ContentStore {
     /// Reads an object; `None` if the file is missing or damaged.
     pub(crate) fn read(&self, id: &ObjectId) -> io::Result<Option<Vec<u8>>> {
         match fs::read(self.path(id)) {
+            Ok(bytes) if hash(&bytes) == *id => Ok(Some(bytes)),
+            Ok(_) => Ok(None),
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
-            bytes => bytes.map(|bytes| Some(bytes).filter(|bytes| hash(bytes) == *id)),
+            Err(error) => Err(error),
         }
     }
 
@@ -211,22 +227,40 @@ impl ContentStore {
     /// caller must hold the lock of the index, because all writes share one draft file.
     fn write(&self, path: &Path, bytes: &[u8], sync: bool) -> io::Result<()> {
         let draft = self.0.folder.join(DRAFT);
+
+        let result = self.write_and_rename(&draft, path, bytes, sync);
+        if result.is_err() {
+            // A partial draft would take the last space of a full disk.
+            let _ = fs::remove_file(&draft);
+        }
+
+        result
+    }
+
+    fn write_and_rename(
+        &self,
+        draft: &Path,
+        path: &Path,
+        bytes: &[u8],
+        sync: bool,
+    ) -> io::Result<()> {
+        let mut file = File::create(draft)?;
+        file.write_all(bytes)?;
+        if sync {
+            file.sync_all()?;
+        }
+
+        // A shard is created only when its first object arrives.
         let shard = path.parent().unwrap_or(path);
-        let write = || {
-            let mut file = File::create(&draft)?;
-            file.write_all(bytes)?;
-            if sync {
-                file.sync_all()?;
-            }
-            if fs::rename(&draft, path).is_err() {
-                folder::create_private(shard)?;
-                fs::rename(&draft, path)?;
-            }
-            if sync { disk::sync_paths(&self.0.folder, &[shard.to_owned()]) } else { Ok(()) }
-        };
-        // Removes the draft after an error, because a partial file would take the last space of a
-        // full disk.
-        write().inspect_err(|_| drop(fs::remove_file(&draft)))
+        if fs::rename(draft, path).is_err() {
+            folder::create_private(shard)?;
+            fs::rename(draft, path)?;
+        }
+
+        if sync {
+            disk::sync_paths(&self.0.folder, &[shard.to_owned()])?;
+        }
+        Ok(())
     }
 
     /// Locks the index, and loads it from the disk on the first call.
@@ -237,6 +271,7 @@ impl ContentStore {
             self.load_owners(&mut loaded)?;
             *index = loaded;
         }
+
         Ok(index)
     }
 
@@ -254,7 +289,8 @@ impl ContentStore {
     /// Returns the path of an object, below a folder named by the first byte of the hash.
     pub(crate) fn path(&self, id: &ObjectId) -> PathBuf {
         let name = blake3::Hash::from(id.0).to_hex();
-        self.0.folder.join(name.get(..SHARD_LEN).unwrap_or_default()).join(name.as_str())
+        let shard = name.get(..SHARD_LEN).unwrap_or_default();
+        self.0.folder.join(shard).join(name.as_str())
     }
 }
 
@@ -266,7 +302,7 @@ pub(crate) fn hash(bytes: &[u8]) -> ObjectId {
 /// Deletes a file unless it is gone.
 pub(crate) fn remove(path: &Path) -> io::Result<()> {
     match fs::remove_file(path) {
-        Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
-        Ok(()) | Err(_) => Ok(()),
+        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
+        result => result,
     }
 }

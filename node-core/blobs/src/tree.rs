@@ -1,4 +1,9 @@
 //! Reads trees: their summaries, their missing objects, and their entries in order.
+//!
+//! A tree is the stored form of a folder. It consists of pages: a root, levels of branches, and
+//! leaves that list the files in the order of their paths. Any page or chunk may be missing here,
+//! because it is not downloaded yet or because the disk has damaged it. A tree is *kept* while it
+//! has an owner, which protects its objects from eviction.
 
 use std::{collections::BTreeSet, fmt, path::PathBuf};
 
@@ -15,7 +20,8 @@ use crate::{
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct StoredFolder {
     pub content: ContentId,
-    /// Hash of the names, kinds, bytes and link targets. Times, owners and other attributes do not count.
+    /// Hash of the names, kinds, bytes and link targets. Times, owners and other attributes do not
+    /// count.
     pub digest: ContentId,
     /// Size of all files, in bytes.
     pub size: u64,
@@ -59,14 +65,14 @@ impl ContentStore {
     ///
     /// # Errors
     ///
-    /// [`ContentError::Missing`] if the root is not here, [`ContentError::Corrupt`] if the object is no
-    /// root, and I/O errors.
+    /// [`ContentError::Missing`] if the root is not here, [`ContentError::Corrupt`] if the object
+    /// is not a root, and I/O errors.
     pub fn summary(&self, content: ContentId) -> Result<StoredFolder, ContentError> {
         let Root { digest, size, files, .. } = self.root(content)?;
         Ok(StoredFolder { content, digest, size, files })
     }
 
-    /// Returns the agent whose data folder has this object as its root; `None` for any other object.
+    /// Returns the agent whose data folder has this object as its root, if there is one.
     #[must_use]
     pub fn agent_of(object: &[u8]) -> Option<Name> {
         let Page::Root(root) = Page::decode(object)? else { return None };
@@ -90,7 +96,7 @@ impl ContentStore {
     ///
     /// # Errors
     ///
-    /// [`ContentError::Corrupt`] if an object is no page, and I/O errors.
+    /// [`ContentError::Corrupt`] if an object that should be a page is not one, and I/O errors.
     pub fn missing(&self, id: ContentId) -> Result<Vec<ObjectId>, ContentError> {
         self.missing_in(id, |_| true)
     }
@@ -105,6 +111,7 @@ impl ContentStore {
         self.missing_in(id, |reference| reference.kind != ReferenceKind::Chunk)
     }
 
+    /// Returns the missing objects of the tree `id` that `is_wanted` selects.
     fn missing_in(
         &self,
         id: ContentId,
@@ -116,6 +123,7 @@ impl ContentStore {
             Err(ContentError::Missing(_)) => return Ok(vec![id.into()]),
             Err(error) => return Err(error),
         };
+
         self.missing_below(vec![Reference::root(id)], class, is_wanted)
     }
 
@@ -128,6 +136,8 @@ impl ContentStore {
         Ok(self.missing_below(objects, class, |_| true)?.is_empty())
     }
 
+    /// Searches `pending` and everything below it for missing objects. Objects that are found are
+    /// marked as used with `class`.
     fn missing_below(
         &self,
         mut pending: Vec<Reference>,
@@ -136,25 +146,37 @@ impl ContentStore {
     ) -> Result<Vec<ObjectId>, ContentError> {
         let mut visited = BTreeSet::new();
         let mut missing = BTreeSet::new();
+
         while let Some(reference) = pending.pop() {
+            if !is_wanted(&reference) {
+                continue;
+            }
+
+            // Only inner pages refer to further objects. Each of them is searched once.
             let Reference { id, kind } = reference;
             let is_inner = kind == ReferenceKind::Inner;
-            if !is_wanted(&reference) || is_inner && !visited.insert(id) {
+            if is_inner && !visited.insert(id) {
                 continue;
             }
             if !self.contains(&id, class)? {
                 missing.insert(id);
-            } else if is_inner {
-                let kept_children = self.index()?.unchecked_references(&id);
-                match kept_children {
-                    Some(references) => pending.extend(references),
-                    None => match self.page(&id)? {
-                        Some(page) => pending.extend(page.references()),
-                        None => drop(missing.insert(id)),
-                    },
-                }
+                continue;
+            }
+            if !is_inner {
+                continue;
+            }
+
+            // The index knows the children of a kept page, which saves reading it from the disk.
+            let kept_children = self.index()?.unchecked_references(&id);
+            if let Some(references) = kept_children {
+                pending.extend(references);
+            } else if let Some(page) = self.page(&id)? {
+                pending.extend(page.references());
+            } else {
+                missing.insert(id);
             }
         }
+
         Ok(missing.into_iter().collect())
     }
 
@@ -179,8 +201,9 @@ impl ContentStore {
 
     /// Returns a page; `None` if it is missing here.
     pub(crate) fn page(&self, id: &ObjectId) -> Result<Option<Page>, ContentError> {
-        let decode = |bytes: Vec<u8>| Page::decode(&bytes).ok_or(ContentError::Corrupt(*id));
-        self.object(id)?.map(decode).transpose()
+        let Some(bytes) = self.object(id)? else { return Ok(None) };
+        let page = Page::decode(&bytes).ok_or(ContentError::Corrupt(*id))?;
+        Ok(Some(page))
     }
 
     /// Returns the leaves of a tree in order. A branch that is missing here is returned in place of
@@ -188,22 +211,26 @@ impl ContentStore {
     pub(crate) fn leaves(&self, root: &Root) -> Result<Vec<Child>, ContentError> {
         let mut level = root.children.clone();
         let mut branches = BTreeSet::new();
+
         for _ in 0..root.depth {
             let mut next_level = Vec::new();
             for child in level {
-                if let Some(Page::Branch(children)) = self.page(&child.id)? {
-                    // Paths are unique, so no branch occurs twice. Repeated branches would multiply
-                    // on each level, and a few pages could fill the memory.
-                    if !branches.insert(child.id) {
-                        return Err(ContentError::Corrupt(child.id));
-                    }
-                    next_level.extend(children);
-                } else {
+                let Some(Page::Branch(children)) = self.page(&child.id)? else {
                     next_level.push(child);
+                    continue;
+                };
+
+                // Paths are unique, so no branch occurs twice. Repeated branches would multiply on
+                // each level, and a few pages could fill the memory.
+                if !branches.insert(child.id) {
+                    return Err(ContentError::Corrupt(child.id));
                 }
+                next_level.extend(children);
             }
+
             level = next_level;
         }
+
         Ok(level)
     }
 
@@ -213,8 +240,8 @@ impl ContentStore {
         Ok(Some(entries))
     }
 
-    /// Passes the entries at and below the path `scope` to `visitor`, in order and with checked paths (O4).
-    /// Returns the files that were left out.
+    /// Passes the entries at and below the path `scope` to `visitor`, in order and with checked
+    /// paths (O4). Returns the files that were left out.
     pub(crate) fn visit(
         &self,
         id: ContentId,
@@ -225,41 +252,59 @@ impl ContentStore {
         let leaves = self.leaves(&self.root(id)?)?;
         let mut check = PathCheck::default();
         let mut left_out = Vec::new();
+        // Whether entries were skipped, because they are outside the scope or in a lost leaf.
         let mut has_gaps = !scope.is_root();
         let mut is_found = scope.is_root();
+
         for (index, leaf) in leaves.iter().enumerate() {
+            // A leaf covers the paths from its own first path up to that of the next leaf.
             let next = leaves.get(index + 1).map(|next| &next.first);
+            let is_before_scope = next.is_some_and(|next| next <= scope);
             let is_after_scope = leaf.first > *scope && !scope.contains(&leaf.first);
-            if is_after_scope || next.is_some_and(|next| next <= scope) {
+            if is_before_scope || is_after_scope {
                 continue;
             }
+
             let Some(entries) = self.entries(leaf)? else {
                 if on_damage == OnDamage::Fail {
                     return Err(ContentError::Missing(id));
                 }
-                let first = leaf.first.to_path();
-                let next = next.map(TreePath::to_path);
-                left_out.push(LeftOut::Range { first, next });
-                (has_gaps, is_found) = (true, true);
+
+                left_out.push(LeftOut::Range {
+                    first: leaf.first.to_path(),
+                    next: next.map(TreePath::to_path),
+                });
+                has_gaps = true;
+                // The lost leaf may have contained `scope`.
+                is_found = true;
                 continue;
             };
-            for entry in entries.into_iter().filter(|entry| scope.contains(&entry.path)) {
+
+            for stored_entry in entries {
+                if !scope.contains(&stored_entry.path) {
+                    continue;
+                }
+                is_found = true;
+
                 // After skipped entries, the check needs placeholders for parent folders that it
                 // has not seen.
-                let folders = if has_gaps { check.missing_folders(&entry.path) } else { vec![] };
-                for entry in folders.into_iter().map(Entry::folder).chain([entry]) {
+                let parents =
+                    if has_gaps { check.missing_folders(&stored_entry.path) } else { vec![] };
+
+                for entry in parents.into_iter().map(Entry::folder).chain([stored_entry]) {
                     check.admit(&entry.path, entry.kind == EntryKind::Folder)?;
-                    if on_damage == OnDamage::LeaveOut
-                        && !self.damaged_below(entry.references())?.is_empty()
-                    {
+
+                    let is_left_out = on_damage == OnDamage::LeaveOut
+                        && !self.damaged_below(entry.references())?.is_empty();
+                    if is_left_out {
                         left_out.push(LeftOut::File(entry.path.to_path()));
                     } else if scope.contains(&entry.path) {
                         visitor(entry)?;
                     }
                 }
-                is_found = true;
             }
         }
+
         if !is_found {
             return Err(ContentError::NoFile { path: scope.to_path().display().to_string() });
         }

@@ -1,4 +1,9 @@
 //! Makes a folder equal to a tree by writing the differences.
+//!
+//! The entries of the tree and the files on the disk are both sorted by path, so an update goes
+//! through the two lists side by side, like a merge. It leaves a *record* with a *stamp* for each
+//! file, which is a hash of the file's metadata. The next update need not read a file whose stamp
+//! is unchanged.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -43,9 +48,19 @@ struct Update<'a> {
     /// Entries that were written, or are not known to be durable. For a hard link, the value is the
     /// first path of its file.
     unsynced: BTreeMap<TreePath, Option<TreePath>>,
+    /// Leaves that were visited so far, which become the record of this update.
     leaves: Vec<RecordedLeaf>,
-    /// Positions of the visited entries: the index in `leaves`, and the index within that leaf.
-    positions: BTreeMap<TreePath, (usize, usize)>,
+    /// Positions of the visited entries in `leaves`.
+    positions: BTreeMap<TreePath, EntryPosition>,
+}
+
+/// Position of an entry in the record of an update.
+#[derive(Clone, Copy, Debug)]
+struct EntryPosition {
+    /// Index of the leaf.
+    leaf: usize,
+    /// Index of the entry within that leaf.
+    entry: usize,
 }
 
 /// Attributes that are set on a folder once its files are written.
@@ -80,10 +95,12 @@ impl ContentStore {
         folder::create_private(folder)?;
         let folder = &FolderHandle::open(&fs::canonicalize(folder)?)?;
         covey_os::mount::check_none_in(folder.path())?;
+
         let stat = folder.root().stat()?;
         let record = self.record(stat.id()).filter(|record| record.is_written).unwrap_or_default();
         let disk_entries = walk::walk(folder, &[])?;
         let mode = root.folder.as_ref().map_or(stat.mode, |attributes| attributes.mode);
+
         let mut update = Update {
             store: self,
             tree,
@@ -99,24 +116,29 @@ impl ContentStore {
             leaves: Vec::new(),
             positions: BTreeMap::new(),
         };
+
         for leaf in self.leaves(root)? {
             update.remove_before(Some(&leaf.first))?;
-            match record
-                .unchanged_leaf(update.disk_entries)
-                .filter(|recorded_leaf| recorded_leaf.child == leaf)
+
+            if let Some(recorded_leaf) = record.unchanged_leaf(update.disk_entries)
+                && recorded_leaf.child == leaf
             {
-                Some(recorded_leaf) => update.skip_leaf(recorded_leaf)?,
-                None => update.write_leaf(leaf)?,
+                update.skip_leaf(recorded_leaf)?;
+            } else {
+                update.write_leaf(leaf)?;
             }
         }
         update.remove_before(None)?;
+
+        // The folder itself is in no leaf. It needs a sync if it has changed, or if no earlier
+        // update has synced it.
         if let Some(attributes) = &root.folder {
             set_attributes(&folder.root(), attributes)?;
         }
-        let change_time = |stat: Stat| stat.inode.map(|inode| inode.changed);
-        if !record.is_written || change_time(folder.root().stat()?) != change_time(stat) {
+        if !record.is_written || change_time(&folder.root().stat()?) != change_time(&stat) {
             update.unsynced.insert(TreePath::default(), None);
         }
+
         let leaves = update.finish()?;
         self.remember(FolderRecord { folder: stat.id(), is_written: true, leaves });
         Ok(())
@@ -134,30 +156,46 @@ impl ContentStore {
         if old_content == Some(content) {
             return Ok(true);
         }
+
         let list = match content {
             FileContent::Parts(list) => list,
+            // Inline content has no chunks to patch, so the file stays only if it is equal already.
             FileContent::Inline(bytes) => {
-                let has_bytes =
-                    || place.parent.read(&place.name).is_ok_and(|disk_bytes| disk_bytes == bytes.0);
-                return Ok(old_content.is_none() && stat.size == content.size() && has_bytes());
+                if old_content.is_some() || stat.size != content.size() {
+                    return Ok(false);
+                }
+
+                let disk_bytes = place.parent.read(&place.name);
+                return Ok(disk_bytes.is_ok_and(|disk_bytes| disk_bytes == bytes.0));
             }
         };
+
+        // The old content shows which chunks the file has. Without it, the file must be read.
         let mut chunks = self.chunks(list)?;
-        let old_chunks = match old_content {
-            Some(FileContent::Parts(old_content)) => self.chunks(old_content).ok(),
+        let mut present_chunks = match old_content {
+            Some(FileContent::Parts(old_list)) => self.chunks(old_list).ok(),
             Some(FileContent::Inline(_)) | None => None,
         };
-        let compare = || matching_chunks(&disk::open_file(place).ok()?, &chunks).ok();
-        let Some(present_chunks) = old_chunks.or_else(compare) else { return Ok(false) };
-        let present_chunks: BTreeSet<_> = present_chunks.into_iter().collect();
+        if present_chunks.is_none()
+            && let Ok(file) = disk::open_file(place)
+        {
+            present_chunks = matching_chunks(&file, &chunks).ok();
+        }
+        let Some(present_chunks) = present_chunks else { return Ok(false) };
+
+        let present_chunks = BTreeSet::from_iter(present_chunks);
         chunks.retain(|chunk| !present_chunks.contains(chunk));
         if chunks.is_empty() && stat.size == list.size() {
             return Ok(true);
         }
+
         // A file with hard links is replaced, because a patch would also change its links outside
         // of the folder.
-        let file = (!stat.has_hard_links()).then(|| place.open_for_writing());
-        let Some(Ok(file)) = file else { return Ok(false) };
+        if stat.has_hard_links() {
+            return Ok(false);
+        }
+        let Ok(file) = place.open_for_writing() else { return Ok(false) };
+
         self.write_chunks(&chunks, &file, Some(&place.path))?;
         file.set_len(list.size())?;
         Ok(true)
@@ -169,46 +207,71 @@ impl Update<'_> {
     fn skip_leaf(&mut self, leaf: &RecordedLeaf) -> Result<(), ContentError> {
         let files = self.disk_entries.split_off(..leaf.stamps.len()).unwrap_or_default();
         for (index, DiskEntry { path, stat, .. }) in files.iter().enumerate() {
-            self.check.admit(path, stat.kind == StatKind::Folder)?;
-            if stat.kind == StatKind::Folder {
+            let is_folder = stat.kind == StatKind::Folder;
+            self.check.admit(path, is_folder)?;
+
+            if is_folder {
                 let folder = PendingAttributes { mode: stat.mode, modified: Some(stat.modified) };
+                let position = EntryPosition { leaf: self.leaves.len(), entry: index };
                 self.folders.insert(path.clone(), folder);
-                self.positions.insert(path.clone(), (self.leaves.len(), index));
+                self.positions.insert(path.clone(), position);
             }
         }
+
         self.leaves.push(leaf.clone());
         Ok(())
     }
 
+    /// Compares each entry of a leaf with the disk, and writes the entries that differ.
     fn write_leaf(&mut self, child: Child) -> Result<(), ContentError> {
         let entries = self.store.entries(&child)?.ok_or(ContentError::Missing(self.tree))?;
         let mut stamps = Vec::new();
+
         for entry in &entries {
             self.remove_before(Some(&entry.path))?;
             // Checks that the path leads only through folders of the tree, which are real folders
             // on the disk by now (O4).
             self.check.admit(&entry.path, entry.kind == EntryKind::Folder)?;
-            let file = self.disk_entries.first().filter(|file| file.path == entry.path);
-            self.disk_entries =
-                self.disk_entries.get(usize::from(file.is_some())..).unwrap_or_default();
-            let old_entry = file.map(|file| self.record_reader.entry(file)).transpose()?.flatten();
-            let old_entry =
-                old_entry.filter(|old_entry| old_entry.is_current).map(|old_entry| old_entry.entry);
+
+            let file = match self.disk_entries {
+                [file, rest @ ..] if file.path == entry.path => {
+                    self.disk_entries = rest;
+                    Some(file)
+                }
+                _ => None,
+            };
+            let old_entry = match file {
+                Some(file) => self.recorded_entry(file)?,
+                None => None,
+            };
+
             if entry.kind == EntryKind::Folder {
                 let Attributes { mode, modified, .. } = entry.attributes;
                 self.folders.insert(entry.path.clone(), PendingAttributes { mode, modified });
             }
             if old_entry.as_ref() != Some(entry) {
-                let result = self.write_entry(entry, file, old_entry.as_ref());
-                result.map_err(|error| error.at(&self.on_disk(&entry.path)))?;
+                self.write_entry(entry, file, old_entry.as_ref())
+                    .map_err(|error| error.at(&self.on_disk(&entry.path)))?;
             }
-            self.positions.insert(entry.path.clone(), (self.leaves.len(), stamps.len()));
+
+            // If the entry was written, `finish` replaces this stamp.
+            let position = EntryPosition { leaf: self.leaves.len(), entry: stamps.len() };
+            self.positions.insert(entry.path.clone(), position);
             stamps.push(file.and_then(|file| file.stamp));
         }
+
         let totals = Totals::from_entries(&entries);
         let is_closed = builder::is_closed(&entries);
         self.leaves.push(RecordedLeaf { child, totals, is_closed, stamps, entries: None });
         Ok(())
+    }
+
+    /// Returns the entry that the previous update recorded for `file`, unless the file has changed.
+    fn recorded_entry(&mut self, file: &DiskEntry) -> Result<Option<Entry>, ContentError> {
+        match self.record_reader.entry(file)? {
+            Some(recorded) if recorded.is_current => Ok(Some(recorded.entry)),
+            _ => Ok(None),
+        }
     }
 
     /// Makes the path of `entry` match `entry`. `file` is what the disk has at that path, and
@@ -220,49 +283,65 @@ impl Update<'_> {
         old_entry: Option<&Entry>,
     ) -> Result<(), ContentError> {
         let place = self.folder.place(&entry.path)?;
-        let existing_of_kind = |kind| file.filter(|file| file.stat.kind == kind);
+        let kind_on_disk = file.map(|file| file.stat.kind);
         let mut first_path = None;
+
         match &entry.kind {
             EntryKind::Folder => {
-                if existing_of_kind(StatKind::Folder).is_none() {
+                if kind_on_disk != Some(StatKind::Folder) {
                     self.clear_path(&entry.path, file)?;
                     place.create_folder()?;
                 }
+
                 disk::set_owner_and_extended(&place, &entry.attributes)?;
+                // The folder stays writable until `finish` sets its final mode.
                 disk::set_mode_and_time(&place, entry.attributes.mode | 0o700, None)?;
             }
             EntryKind::Link { target } => {
-                let current_target =
-                    existing_of_kind(StatKind::Link).and_then(|_| place.read_link().ok());
-                if current_target.is_none_or(|to| to.as_os_str().as_encoded_bytes() != target.0) {
+                let has_target = kind_on_disk == Some(StatKind::Link)
+                    && place
+                        .read_link()
+                        .is_ok_and(|to| to.as_os_str().as_encoded_bytes() == target.0);
+                if !has_target {
                     self.clear_path(&entry.path, file)?;
                     disk::link(target, &place)?;
                 }
+
                 disk::set_owner_and_extended(&place, &entry.attributes)?;
             }
             EntryKind::File { content, same_as } => {
                 let link_source = same_as
                     .as_ref()
                     .and_then(|first_path| self.find_link_source(first_path, &entry.path));
-                let unlinked_file =
-                    existing_of_kind(StatKind::File).filter(|file| file.same_as.is_none());
-                let old_content = old_entry.and_then(Entry::content);
-                let patch = |unlinked_file: &DiskEntry| {
-                    self.store.patch_file(&place, &unlinked_file.stat, old_content, content)
-                };
+
                 if let Some((source, stat)) = link_source {
                     first_path.clone_from(same_as);
-                    if file.is_none_or(|file| stat.id().is_none() || file.stat.id() != stat.id()) {
+                    let is_linked =
+                        stat.id().is_some() && file.is_some_and(|file| file.stat.id() == stat.id());
+                    if !is_linked {
                         self.clear_path(&entry.path, file)?;
                         place.create_hard_link(&source)?;
                     }
-                } else if !unlinked_file.map_or(Ok(false), patch)? {
-                    self.clear_path(&entry.path, file)?;
-                    self.store.create_file(content, &place)?;
+                } else {
+                    let old_content = old_entry.and_then(Entry::content);
+                    let is_patched = match file {
+                        Some(DiskEntry { stat, same_as: None, .. })
+                            if stat.kind == StatKind::File =>
+                        {
+                            self.store.patch_file(&place, stat, old_content, content)?
+                        }
+                        _ => false,
+                    };
+                    if !is_patched {
+                        self.clear_path(&entry.path, file)?;
+                        self.store.create_file(content, &place)?;
+                    }
                 }
+
                 set_attributes(&place, &entry.attributes)?;
             }
         }
+
         self.unsynced.insert(entry.path.clone(), first_path);
         Ok(())
     }
@@ -271,7 +350,11 @@ impl Update<'_> {
     /// unless `path` is a regular file of the tree that sorts before the link at `next`.
     fn find_link_source(&self, path: &TreePath, next: &TreePath) -> Option<(Place, Stat)> {
         let is_inside = path < next && path.is_valid() && self.folders.contains_key(&path.parent());
-        let place = is_inside.then(|| self.folder.place(path))?.ok()?;
+        if !is_inside {
+            return None;
+        }
+
+        let place = self.folder.place(path).ok()?;
         let stat = place.stat().ok().filter(|stat| stat.kind == StatKind::File)?;
         Some((place, stat))
     }
@@ -283,8 +366,8 @@ impl Update<'_> {
             && next.is_none_or(|next| file.path < *next)
         {
             self.disk_entries = tail;
-            let result = self.clear_path(&file.path, Some(file));
-            result.map_err(|error| ContentError::from(error).at(&self.on_disk(&file.path)))?;
+            self.clear_path(&file.path, Some(file))
+                .map_err(|error| ContentError::from(error).at(&self.on_disk(&file.path)))?;
         }
         Ok(())
     }
@@ -293,17 +376,20 @@ impl Update<'_> {
     /// any.
     fn clear_path(&mut self, path: &TreePath, file: Option<&DiskEntry>) -> io::Result<()> {
         let parent = path.parent();
-        if let Some(folder) =
-            self.folders.get(&parent).filter(|folder| folder.mode & 0o700 != 0o700)
+        if let Some(folder) = self.folders.get(&parent)
+            && folder.mode & 0o700 != 0o700
         {
             disk::set_mode_and_time(&self.folder.place(&parent)?, folder.mode | 0o700, None)?;
         }
         self.unsynced.insert(parent, None);
+
         match file {
             Some(file) if file.stat.kind == StatKind::Folder => {
-                let inner =
+                // The files in the folder are deleted with it, so they are no longer compared.
+                let inner_count =
                     self.disk_entries.iter().take_while(|inner| path.contains(&inner.path)).count();
-                self.disk_entries = self.disk_entries.get(inner..).unwrap_or_default();
+                self.disk_entries = self.disk_entries.get(inner_count..).unwrap_or_default();
+
                 let place = self.folder.place(path)?;
                 folder::remove(&place.pinned_path())
             }
@@ -318,27 +404,38 @@ impl Update<'_> {
         if self.unsynced.is_empty() {
             return Ok(self.leaves);
         }
-        let mut paths = Vec::new();
+
         let started = clock::wall();
-        paths.extend(self.folder.path().parent().map(Path::to_owned));
+        let mut paths = Vec::new();
+        // A newly created folder is durable only once its parent is synced.
+        if let Some(parent) = self.folder.path().parent() {
+            paths.push(parent.to_owned());
+        }
+
         // Inner entries come first, because the final mode of a folder may forbid changes in it.
         for (path, same_as) in mem::take(&mut self.unsynced).into_iter().rev() {
             let place = self.folder.place(&path)?;
             if let Some(PendingAttributes { mode, modified }) = self.folders.get(&path) {
                 disk::set_mode_and_time(&place, *mode, *modified)?;
             }
-            let position = self.positions.get(&path).copied();
+
             let file = DiskEntry::new(path, place.stat()?, same_as);
-            let has_subsecond_time =
-                file.stat.inode.is_some_and(|inode| inode.changed % 1_000_000_000 != 0);
-            let leaves = &mut self.leaves;
-            if let Some(stamp) =
-                position.and_then(|(leaf, index)| leaves.get_mut(leaf)?.stamps.get_mut(index))
+            if let Some(position) = self.positions.get(&file.path)
+                && let Some(leaf) = self.leaves.get_mut(position.leaf)
+                && let Some(stamp) = leaf.stamps.get_mut(position.entry)
             {
-                *stamp = file.stamp.filter(|_| has_subsecond_time || file.is_older_than(started));
+                // Where times count whole seconds, a write that follows soon may keep the stamp.
+                let has_subsecond_time =
+                    file.stat.inode.is_some_and(|inode| inode.changed % 1_000_000_000 != 0);
+                let is_reliable = has_subsecond_time || file.is_older_than(started);
+                *stamp = if is_reliable { file.stamp } else { None };
             }
-            paths.extend(Some(place.path).filter(|_| file.stat.kind != StatKind::Link));
+
+            if file.stat.kind != StatKind::Link {
+                paths.push(place.path);
+            }
         }
+
         disk::sync_paths(self.folder.path(), &paths)?;
         // Ensures that any write after this call changes the stamp of its file.
         thread::sleep(TIME_RESOLUTION);
@@ -348,4 +445,9 @@ impl Update<'_> {
     fn on_disk(&self, path: &TreePath) -> PathBuf {
         self.folder.path().join(path.to_path())
     }
+}
+
+/// Returns the time at which the inode last changed; `None` on systems without inodes.
+fn change_time(stat: &Stat) -> Option<i64> {
+    stat.inode.map(|inode| inode.changed)
 }

@@ -1,4 +1,8 @@
 //! Finds the objects that the disk has damaged or lost.
+//!
+//! The id of an object is the hash of its bytes, so reading an object reveals any damage (O1).
+//! This matters most for *kept* trees, which have an owner and must stay complete. The node
+//! schedules the checks and the repairs.
 
 use std::collections::BTreeSet;
 
@@ -24,12 +28,13 @@ impl ContentStore {
     ///
     /// # Errors
     ///
-    /// [`ContentError::Corrupt`] if an object is no page, and I/O errors.
+    /// [`ContentError::Corrupt`] if an object that should be a page is not one, and I/O errors.
     pub fn verify(&self, id: ContentId) -> Result<Vec<ObjectId>, ContentError> {
         self.damaged_below(vec![Reference::root(id)])
     }
 
-    /// Does the same as [`verify`](Self::verify) for those parts of files that the tree `known` lacks.
+    /// Like [`verify`](Self::verify), but reads only the parts of files that the tree `known`
+    /// lacks.
     ///
     /// # Errors
     ///
@@ -41,11 +46,17 @@ impl ContentStore {
     ) -> Result<Vec<ObjectId>, ContentError> {
         let mut added = Vec::new();
         self.visit_differences([known, id], &TreePath::default(), |_, old, new| {
-            let old: BTreeSet<_> = old.into_iter().flat_map(Entry::references).collect();
-            added
-                .extend(new.into_iter().flat_map(Entry::references).filter(|it| !old.contains(it)));
+            let Some(new) = new else { return Ok(()) };
+
+            let old_parts = BTreeSet::from_iter(old.map(Entry::references).unwrap_or_default());
+            for part in new.references() {
+                if !old_parts.contains(&part) {
+                    added.push(part);
+                }
+            }
             Ok(())
         })?;
+
         self.damaged_below(added)
     }
 
@@ -75,8 +86,8 @@ impl ContentStore {
         Ok(())
     }
 
-    /// Returns the objects that kept trees are known to lack. Objects that can be read again after an
-    /// error of the disk return to the store.
+    /// Returns the objects that kept trees are known to lack. An object that has become readable
+    /// again after a disk error is added back to the store instead.
     ///
     /// # Errors
     ///
@@ -89,6 +100,7 @@ impl ContentStore {
                 self.register(&mut index, id, bytes.len() as u64, Class::Unknown);
             }
         }
+
         Ok(self.index()?.absent())
     }
 
@@ -101,11 +113,14 @@ impl ContentStore {
         let index = self.index()?;
         let kept_ids: Vec<ContentId> = index.owners.values().flatten().copied().collect();
         let damaged_ids: BTreeSet<ContentId> = index.damaged(&kept_ids).into_iter().collect();
+
         let mut damaged_trees = Vec::new();
         for (owner, trees) in &index.owners {
-            let trees = trees.iter().filter(|id| damaged_ids.contains(*id));
-            damaged_trees
-                .extend(trees.map(|id| DamagedTree { owner: owner.clone(), content: *id }));
+            for &content in trees {
+                if damaged_ids.contains(&content) {
+                    damaged_trees.push(DamagedTree { owner: owner.clone(), content });
+                }
+            }
         }
         Ok(damaged_trees)
     }
@@ -117,22 +132,26 @@ impl ContentStore {
     ) -> Result<Vec<ObjectId>, ContentError> {
         let mut visited = BTreeSet::new();
         let mut damaged = Vec::new();
+
         while let Some(reference) = pending.pop() {
             let Reference { id, kind } = reference;
             if !visited.insert(reference) {
                 continue;
             }
+
             let is_here = self.index()?.has(&id);
-            match if is_here { self.read_verified(&id)? } else { None } {
-                Some(bytes) if kind == ReferenceKind::Inner => {
-                    pending.extend(
-                        Page::decode(&bytes).ok_or(ContentError::Corrupt(id))?.references(),
-                    );
-                }
-                Some(_) => {}
-                None => damaged.push(id),
+            let bytes = if is_here { self.read_verified(&id)? } else { None };
+            let Some(bytes) = bytes else {
+                damaged.push(id);
+                continue;
+            };
+
+            if kind == ReferenceKind::Inner {
+                let page = Page::decode(&bytes).ok_or(ContentError::Corrupt(id))?;
+                pending.extend(page.references());
             }
         }
+
         Ok(damaged)
     }
 }

@@ -1,4 +1,8 @@
 //! Lists the files of a folder in the order of a tree, without reading them.
+//!
+//! Scans and updates begin with such a walk, and compare each file's *stamp*, a hash of its
+//! metadata, with an earlier one to find the files that have changed. A walk can also list a
+//! *place*: a folder elsewhere on this computer that stands for one path of a data folder.
 
 use std::{
     collections::BTreeMap,
@@ -44,6 +48,7 @@ pub(crate) struct Stamp([u8; 16]);
 /// Glob patterns of the paths that a tree leaves out.
 pub(crate) struct Exclusions(Vec<Pattern>);
 
+/// Depth-first walk in progress.
 struct Walk<'a> {
     root: &'a FolderHandle,
     /// Place whose folder is `root`; the paths of the entries then begin with its key.
@@ -56,23 +61,31 @@ struct Walk<'a> {
     linked: BTreeMap<FileId, TreePath>,
 }
 
+impl Stamp {
+    /// Computes the stamp of a file; `None` on systems without inodes.
+    fn of(path: &TreePath, stat: &Stat, same_as: Option<&TreePath>) -> Option<Self> {
+        let inode = stat.inode?;
+        let numbers = [
+            inode.id.number,
+            inode.changed.cast_unsigned(),
+            stat.modified.cast_unsigned(),
+            stat.size,
+            u64::from(stat.mode),
+            // The length marks where `path` ends and `first_path` begins.
+            path.as_bytes().len() as u64,
+        ]
+        .map(u64::to_le_bytes);
+        let first_path = same_as.map(TreePath::as_bytes).unwrap_or_default();
+
+        let hash = blake3::hash(&[numbers.as_flattened(), path.as_bytes(), first_path].concat());
+        hash.as_bytes().first_chunk().copied().map(Self)
+    }
+}
+
 impl DiskEntry {
-    /// Describes a file with this state.
+    /// Describes the file at `path`, and computes its stamp.
     pub(crate) fn new(path: TreePath, stat: Stat, same_as: Option<TreePath>) -> Self {
-        let stamp = stat.inode.and_then(|inode| {
-            let numbers = [
-                inode.id.number,
-                inode.changed.cast_unsigned(),
-                stat.modified.cast_unsigned(),
-                stat.size,
-                u64::from(stat.mode),
-                path.as_bytes().len() as u64,
-            ];
-            let first = same_as.as_ref().map_or(&[][..], TreePath::as_bytes);
-            let numbers = numbers.map(u64::to_le_bytes);
-            let hash = blake3::hash(&[numbers.as_flattened(), path.as_bytes(), first].concat());
-            hash.as_bytes().first_chunk().copied().map(Stamp)
-        });
+        let stamp = Stamp::of(&path, &stat, same_as.as_ref());
         Self { path, stat, same_as, stamp }
     }
 
@@ -84,49 +97,68 @@ impl DiskEntry {
     /// Returns `true` if the last change of the file lies so far before `started` that any later
     /// change gives it another stamp.
     pub(crate) fn is_older_than(&self, started: Wall) -> bool {
-        let changed =
-            self.stat.inode.and_then(|inode| u64::try_from(inode.changed / 1_000_000).ok());
-        changed.is_some_and(|changed| changed + TIME_MARGIN_MS < started.0)
+        let Some(inode) = self.stat.inode else { return false };
+        let Ok(changed_ms) = u64::try_from(inode.changed / 1_000_000) else { return false };
+
+        changed_ms + TIME_MARGIN_MS < started.0
     }
 }
 
 impl Walk<'_> {
+    /// Adds everything below `folder`, which is a path relative to the root of the walk.
     fn descend(&mut self, folder: &TreePath) -> Result<(), ContentError> {
-        let root = self.root;
-        let on_disk = || root.path().join(folder.to_path());
-        let files = match list_folder(root, folder) {
+        let files = match list_folder(self.root, folder) {
+            Ok(files) => files,
+            // A running program may delete a subfolder during the walk.
             Err(error) if has_vanished(&error) && !folder.is_root() => return Ok(()),
-            files => files.map_err(|error| ContentError::from(error).at(&on_disk()))?,
+            Err(error) => {
+                let on_disk = self.root.path().join(folder.to_path());
+                return Err(ContentError::from(error).at(&on_disk));
+            }
         };
+
         for (path, stat) in files {
             if self.is_excluded(&path) && !self.is_needed_journal(&path, &stat) {
                 self.excluded.push(path);
                 continue;
             }
-            let subfolder = (stat.kind == StatKind::Folder).then(|| path.clone());
-            let path = self.in_tree(path);
-            let is_foreign = |place: &OutsidePlace| {
-                place.mount_at(&path).is_some() || place.is_on_other_device(&stat)
-            };
-            if self.place.is_some_and(is_foreign) {
+
+            let subfolder = if stat.kind == StatKind::Folder { Some(path.clone()) } else { None };
+            let tree_path = self.in_tree(path);
+
+            // The walk of a place does not enter other file systems.
+            if let Some(place) = self.place
+                && (place.mount_at(&tree_path).is_some() || place.is_on_other_device(&stat))
+            {
                 continue;
             }
 
-            let link_id = stat.id().filter(|_| stat.has_hard_links());
-            let first = link_id.map(|id| self.linked.entry(id).or_insert_with(|| path.clone()));
-            let same_as = first.filter(|first| **first != path).cloned();
-            self.entries.push(DiskEntry::new(path, stat, same_as));
+            let same_as = self.track_hard_link(&tree_path, &stat);
+            self.entries.push(DiskEntry::new(tree_path, stat, same_as));
             if let Some(subfolder) = subfolder {
                 self.descend(&subfolder)?;
             }
         }
+
         Ok(())
     }
 
-    /// Returns `true` for the journal of a database that is not excluded. A journal looks temporary,
-    /// but has committed rows.
+    /// Remembers the first path of a file with hard links. Returns that path if `path` is a later
+    /// link to the same file.
+    fn track_hard_link(&mut self, path: &TreePath, stat: &Stat) -> Option<TreePath> {
+        if !stat.has_hard_links() {
+            return None;
+        }
+
+        let first = self.linked.entry(stat.id()?).or_insert_with(|| path.clone());
+        if *first == *path { None } else { Some(first.clone()) }
+    }
+
+    /// Returns `true` for the journal of a database that is not excluded. A journal looks
+    /// temporary, but has committed rows.
     fn is_needed_journal(&self, path: &TreePath, stat: &Stat) -> bool {
         let Some(database) = path.database() else { return false };
+
         stat.kind == StatKind::File
             && !self.is_excluded(&database)
             && matches!(self.root.find(&database), Ok(Some(stat)) if stat.kind == StatKind::File)
@@ -136,6 +168,7 @@ impl Walk<'_> {
         !self.exclude.0.is_empty() && self.exclude.covers(&self.in_tree(path.clone()))
     }
 
+    /// Converts a path relative to the root of the walk into its path in the tree.
     fn in_tree(&self, path: TreePath) -> TreePath {
         match self.place {
             Some(place) => place.key.concat(&path),
@@ -146,29 +179,30 @@ impl Walk<'_> {
 
 impl Exclusions {
     pub(crate) fn parse(patterns: &[String]) -> Result<Self, ContentError> {
-        let parse = |text: &String| {
-            let invalid = |error: glob::PatternError| ContentError::Pattern {
+        let mut parsed = Vec::new();
+        for text in patterns {
+            let pattern = Pattern::new(text).map_err(|error| ContentError::Pattern {
                 pattern: text.clone(),
                 reason: error.msg,
-            };
-            Pattern::new(text).map_err(invalid)
-        };
-        patterns.iter().map(parse).collect::<Result<_, _>>().map(Self)
+            })?;
+            parsed.push(pattern);
+        }
+
+        Ok(Self(parsed))
     }
 
     /// Returns `true` if a pattern matches `path`, or a folder above it.
     pub(crate) fn covers(&self, path: &TreePath) -> bool {
-        let path = path.to_path();
-        let mut texts = path.ancestors().map(|path| path.to_string_lossy());
-        texts.any(|text| {
+        path.to_path().ancestors().any(|ancestor| {
+            let text = ancestor.to_string_lossy();
             !text.is_empty()
                 && self.0.iter().any(|pattern| pattern.matches_with(&text, GLOB_OPTIONS))
         })
     }
 }
 
-/// Lists everything below `root` that matches none of the glob patterns `exclude`. Files that vanish
-/// meanwhile are left out.
+/// Lists everything below `root` that matches none of the glob patterns `exclude`. Files that
+/// vanish meanwhile are left out.
 pub(crate) fn walk(
     root: &FolderHandle,
     exclude: &[String],
@@ -184,8 +218,12 @@ pub(crate) fn unsaved(
     exclude: &[String],
 ) -> Result<Vec<TreePath>, ContentError> {
     let Walk { entries, excluded: mut paths, .. } = complete_walk(root, None, exclude)?;
-    let special_files = entries.into_iter().filter(|entry| entry.stat.kind == StatKind::Special);
-    paths.extend(special_files.map(|entry| entry.path));
+    for entry in entries {
+        if entry.stat.kind == StatKind::Special {
+            paths.push(entry.path);
+        }
+    }
+
     paths.retain(|path| !root.place(path).is_ok_and(|place| disk::is_socket(&place)));
     Ok(paths)
 }
@@ -214,6 +252,7 @@ fn complete_walk<'a>(
         excluded: Vec::new(),
         linked: BTreeMap::new(),
     };
+
     walk.descend(&TreePath::default())?;
     Ok(walk)
 }
@@ -231,13 +270,14 @@ pub(crate) fn list_folder(
     let mut files = Vec::new();
     for file in root.list(folder)? {
         let file = file?;
-        match file.metadata() {
-            Err(error) if has_vanished(&error) => {}
-            metadata => {
-                files.push((folder.join(&file.file_name()), Stat::from_metadata(&metadata?)));
-            }
-        }
+        let metadata = match file.metadata() {
+            Ok(metadata) => metadata,
+            Err(error) if has_vanished(&error) => continue,
+            Err(error) => return Err(error),
+        };
+        files.push((folder.join(&file.file_name()), Stat::from_metadata(&metadata)));
     }
+
     files.sort_unstable_by(|(a, _), (b, _)| a.cmp(b));
     // A file that is replaced meanwhile may be listed twice.
     files.dedup_by(|(a, _), (b, _)| a == b);

@@ -62,10 +62,14 @@ impl FolderHandle {
     pub(crate) fn place(&self, path: &TreePath) -> io::Result<Place> {
         let relative = path.to_path();
         let Some(name) = relative.file_name() else { return Ok(self.root()) };
-        let parent = match relative.parent().filter(|parent| !parent.as_os_str().is_empty()) {
-            Some(parent) => Arc::new(self.dir.open_dir(parent).map_err(escape_as_missing)?),
-            None => Arc::clone(&self.dir),
+
+        let parent = match relative.parent() {
+            Some(parent) if !parent.as_os_str().is_empty() => {
+                Arc::new(self.dir.open_dir(parent).map_err(escape_as_missing)?)
+            }
+            _ => Arc::clone(&self.dir),
         };
+
         Ok(Place { parent, name: name.into(), path: self.path.join(&relative) })
     }
 
@@ -74,8 +78,9 @@ impl FolderHandle {
         use ErrorKind::{NotADirectory, NotFound};
 
         match self.place(path).and_then(|place| place.stat()) {
+            Ok(stat) => Ok(Some(stat)),
             Err(error) if matches!(error.kind(), NotFound | NotADirectory) => Ok(None),
-            stat => stat.map(Some),
+            Err(error) => Err(error),
         }
     }
 
@@ -99,8 +104,11 @@ impl Place {
     pub(crate) fn create_file(&self) -> io::Result<File> {
         let mut options = OpenOptions::new();
         options.read(true).write(true).create_new(true);
-        let result = self.parent.open_with(&self.name, &options);
-        Ok(result.map_err(|error| self.detect_collision(error))?.into_std())
+
+        match self.parent.open_with(&self.name, &options) {
+            Ok(file) => Ok(file.into_std()),
+            Err(error) => Err(self.detect_collision(error)),
+        }
     }
 
     /// Opens an existing file for writing.
@@ -115,22 +123,29 @@ impl Place {
 
     /// Creates a hard link to the file `source`.
     pub(crate) fn create_hard_link(&self, source: &Self) -> io::Result<()> {
-        let result = source.parent.hard_link(&source.name, &self.parent, &self.name);
-        result.map_err(|error| self.detect_collision(error))
+        source
+            .parent
+            .hard_link(&source.name, &self.parent, &self.name)
+            .map_err(|error| self.detect_collision(error))
     }
 
     /// Converts `AlreadyExists` to `InvalidFilename` if the folder lists no entry of exactly this
     /// name. The file system then equates it with another name, as Windows does `A` with `a`.
     pub(crate) fn detect_collision(&self, error: io::Error) -> io::Error {
-        let lacks_name = |entries: ReadDir| {
-            entries.flatten().all(|entry| entry.file_name().as_os_str() != self.name.as_os_str())
-        };
-        if error.kind() == ErrorKind::AlreadyExists && self.parent.entries().is_ok_and(lacks_name) {
-            let reason = "this file system cannot tell the name from another in its folder, such as \
-                          one that differs only in case";
-            return io::Error::new(ErrorKind::InvalidFilename, reason);
+        if error.kind() != ErrorKind::AlreadyExists {
+            return error;
         }
-        error
+
+        let Ok(entries) = self.parent.entries() else { return error };
+        let has_exact_name =
+            entries.flatten().any(|entry| entry.file_name().as_os_str() == self.name.as_os_str());
+        if has_exact_name {
+            return error;
+        }
+
+        let reason = "this file system cannot tell the name from another in its folder, such as \
+                      one that differs only in case";
+        io::Error::new(ErrorKind::InvalidFilename, reason)
     }
 
     /// Returns the target of a symbolic link.
@@ -168,8 +183,8 @@ impl Place {
     }
 }
 
-/// Converts the error of `cap-std` for a path that leads outside, which has no number of the
-/// operating system. The subfolder was replaced by a link, so its files have vanished.
+/// Converts the error for a path that leads outside into `NotFound`: a subfolder was replaced by a
+/// link, so its files have vanished. `cap-std` reports this as a denial without an OS error code.
 fn escape_as_missing(error: io::Error) -> io::Error {
     let is_escape = error.kind() == ErrorKind::PermissionDenied && error.raw_os_error().is_none();
     if is_escape { ErrorKind::NotFound.into() } else { error }

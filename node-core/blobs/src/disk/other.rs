@@ -23,9 +23,10 @@ pub(super) fn mode(_: &Metadata) -> u32 {
 
 /// Returns the time of the last modification in nanoseconds since 1970; 0 for an earlier time.
 pub(super) fn modified(metadata: &Metadata) -> i64 {
-    let time =
-        metadata.modified().ok().and_then(|time| time.into_std().duration_since(UNIX_EPOCH).ok());
-    time.map_or(0, |time| i64::try_from(time.as_nanos()).unwrap_or(i64::MAX))
+    let Ok(time) = metadata.modified() else { return 0 };
+    let Ok(since_epoch) = time.into_std().duration_since(UNIX_EPOCH) else { return 0 };
+
+    i64::try_from(since_epoch.as_nanos()).unwrap_or(i64::MAX)
 }
 
 /// Returns `None`. Without inodes there are no stamps, so each scan reads all files.
@@ -77,9 +78,12 @@ pub(crate) fn change_owner(_: &Place, _: FileOwner) -> io::Result<()> {
 /// Sets the modification time of a file. Folders are skipped, because they cannot be opened like
 /// files.
 pub(crate) fn set_mode_and_time(place: &Place, _: u32, modified: Option<i64>) -> io::Result<()> {
-    let since_epoch = modified
-        .and_then(|time| u64::try_from(time).ok())
-        .filter(|_| place.parent.is_file(&place.name));
-    let Some(since_epoch) = since_epoch.map(Duration::from_nanos) else { return Ok(()) };
-    place.open_for_writing()?.set_modified(UNIX_EPOCH + since_epoch)
+    if let Some(modified) = modified
+        && let Ok(nanos) = u64::try_from(modified)
+        && place.parent.is_file(&place.name)
+    {
+        place.open_for_writing()?.set_modified(UNIX_EPOCH + Duration::from_nanos(nanos))?;
+    }
+
+    Ok(())
 }

@@ -1,4 +1,7 @@
-//! Files on Unix.
+//! File operations on Unix: owners, modes, times, links and extended attributes.
+//!
+//! Most functions take a `Place`, which is a name in a folder that is already open. A program that
+//! replaces a subfolder by a link thus cannot redirect them (O4).
 
 use std::{
     fs::File,
@@ -59,13 +62,16 @@ pub(crate) fn is_socket(place: &Place) -> bool {
     place.parent.symlink_metadata(&place.name).is_ok_and(|file| file.file_type().is_socket())
 }
 
-/// Opens a regular file for reading. Fails with `NotFound` if a link, a pipe or a folder has taken its place.
+/// Opens a regular file for reading. Fails with `NotFound` if a link, a pipe or a folder has taken
+/// its place.
 pub(crate) fn open_file(place: &Place) -> io::Result<File> {
+    // Without `NONBLOCK`, opening a pipe would wait for a writer.
     let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::CLOEXEC;
     let file = match rustix::fs::openat(&*place.parent, &place.name, flags, Mode::empty()) {
         Err(Errno::LOOP | Errno::NXIO) => return Err(ErrorKind::NotFound.into()),
         result => File::from(result?),
     };
+
     if file.metadata()?.is_file() { Ok(file) } else { Err(ErrorKind::NotFound.into()) }
 }
 
@@ -76,49 +82,62 @@ pub(crate) fn read_at(file: &File, bytes: &mut [u8], offset: u64) -> io::Result<
 
 /// Creates a symbolic link.
 pub(crate) fn link(target: &Bytes, place: &Place) -> io::Result<()> {
-    let result = place.parent.symlink_contents(system_name(&target.0), &place.name);
-    result.map_err(|error| place.detect_collision(error))
+    place
+        .parent
+        .symlink_contents(system_name(&target.0), &place.name)
+        .map_err(|error| place.detect_collision(error))
 }
 
 /// Returns the extended attributes of a file or folder, in the order of their names.
 pub(crate) fn extended_attributes(path: &Path) -> io::Result<Vec<(Bytes, Bytes)>> {
+    // Most files have no attributes, and need none of the large buffers below.
     if matches!(rustix::fs::llistxattr_query(path), Ok(0) | Err(Errno::NOTSUP)) {
         return Ok(Vec::new());
     }
+
     let mut names = vec![0_u8; MAX_ATTRIBUTE_LEN];
-    let mut value = vec![0_u8; MAX_ATTRIBUTE_LEN];
+    let mut buffer = vec![0_u8; MAX_ATTRIBUTE_LEN];
     let length = rustix::fs::llistxattr(path, &mut names[..])?;
     names.truncate(length);
+
     let mut attributes = Vec::new();
-    for name in
-        names.split(|byte| *byte == 0).filter(|name| !name.is_empty() && *name != SELINUX_LABEL)
-    {
-        let length = match rustix::fs::lgetxattr(path, name, &mut value[..]) {
+    for name in names.split(|byte| *byte == 0) {
+        if name.is_empty() || name == SELINUX_LABEL {
+            continue;
+        }
+
+        let length = match rustix::fs::lgetxattr(path, name, &mut buffer[..]) {
+            // The attribute was removed after the names were listed.
             Err(Errno::NODATA) => continue,
             length => length?,
         };
-        attributes
-            .push((Bytes(name.to_vec()), Bytes(value.get(..length).unwrap_or_default().to_vec())));
+        let value = buffer.get(..length).unwrap_or_default();
+        attributes.push((Bytes(name.to_vec()), Bytes(value.to_vec())));
     }
+
     attributes.sort_unstable();
     Ok(attributes)
 }
 
-/// Sets the owner and the extended attributes, where they differ; [`set_mode_and_time`] has to follow.
-/// Only a node that runs as `root` gives files to other owners.
+/// Sets the owner and the extended attributes, where they differ; [`set_mode_and_time`] has to
+/// follow. Only a node that runs as `root` gives files to other owners.
 pub(crate) fn set_owner_and_extended(place: &Place, attributes: &Attributes) -> io::Result<()> {
     use ErrorKind::{InvalidInput, PermissionDenied};
 
     let stat = place.stat()?;
-    let is_different = |owner: &FileOwner| stat.inode.is_some_and(|inode| inode.owner != *owner);
-    // A new owner clears the capabilities of a file, which are an extended attribute.
-    if let Some(owner) = attributes.owner.filter(is_different) {
+
+    // The owner comes first, because changing it clears the capabilities of a file, which are an
+    // extended attribute.
+    if let Some(owner) = attributes.owner
+        && stat.inode.is_some_and(|inode| inode.owner != owner)
+    {
         match change_owner(place, owner) {
             // The node is not `root`, or the ids do not exist in its user namespace.
             Err(error) if matches!(error.kind(), InvalidInput | PermissionDenied) => {}
             result => result?,
         }
     }
+
     if stat.kind == StatKind::Link { Ok(()) } else { set_extended(place, &attributes.extended) }
 }
 
@@ -127,6 +146,7 @@ pub(crate) fn change_owner(place: &Place, owner: FileOwner) -> io::Result<()> {
     lchown(place.pinned_path(), Some(owner.user), Some(owner.group))
 }
 
+/// Replaces the extended attributes with `desired`. If any differ, the mode is left at `0o700`.
 fn set_extended(place: &Place, desired: &[(Bytes, Bytes)]) -> io::Result<()> {
     let path = place.pinned_path();
     let path = path.as_path();
@@ -134,27 +154,37 @@ fn set_extended(place: &Place, desired: &[(Bytes, Bytes)]) -> io::Result<()> {
     if current == desired {
         return Ok(());
     }
-    // Setting user attributes needs write access. The attributes are set in reverse order of their
-    // names, so that the access control list, which may remove that access, follows the user
-    // attributes.
+
+    // Setting user attributes needs write access.
     place.parent.set_permissions(&place.name, Permissions::from_mode(0o700))?;
-    let obsolete = current
-        .iter()
-        .filter(|(name, _)| desired.iter().all(|(desired_name, _)| desired_name != name));
-    let removals = obsolete.map(|(name, _)| (name, rustix::fs::lremovexattr(path, &*name.0)));
-    let changes = desired.iter().rev().map(|(name, value)| {
-        (name, rustix::fs::lsetxattr(path, &*name.0, &value.0, XattrFlags::empty()))
-    });
-    for (name, result) in removals.chain(changes) {
-        match result {
-            Err(error @ (Errno::NOTSUP | Errno::PERM | Errno::ACCESS | Errno::INVAL)) => {
-                let name = String::from_utf8_lossy(&name.0);
-                tracing::warn!(%name, %error, "extended attribute of a file cannot be set");
-            }
-            result => result?,
+
+    for (name, _) in &current {
+        let is_desired = desired.iter().any(|(desired_name, _)| desired_name == name);
+        if !is_desired {
+            tolerate_refusal(name, rustix::fs::lremovexattr(path, &*name.0))?;
         }
     }
+
+    // In reverse order of the names, the access control list, which may take write access away
+    // again, is set after the user attributes.
+    for (name, value) in desired.iter().rev() {
+        let result = rustix::fs::lsetxattr(path, &*name.0, &value.0, XattrFlags::empty());
+        tolerate_refusal(name, result)?;
+    }
+
     Ok(())
+}
+
+/// Turns the error for an unsupported or forbidden attribute into a warning.
+fn tolerate_refusal(name: &Bytes, result: Result<(), Errno>) -> Result<(), Errno> {
+    match result {
+        Err(error @ (Errno::NOTSUP | Errno::PERM | Errno::ACCESS | Errno::INVAL)) => {
+            let name = String::from_utf8_lossy(&name.0);
+            tracing::warn!(%name, %error, "extended attribute of a file cannot be set");
+            Ok(())
+        }
+        result => result,
+    }
 }
 
 /// Sets the access rights and the time of a file or folder, where they differ.
@@ -163,7 +193,10 @@ pub(crate) fn set_mode_and_time(place: &Place, mode: u32, modified: Option<i64>)
     if stat.mode != mode {
         place.parent.set_permissions(&place.name, Permissions::from_mode(mode & 0o7777))?;
     }
-    if let Some(time) = modified.filter(|time| *time != stat.modified) {
+
+    if let Some(time) = modified
+        && time != stat.modified
+    {
         let last_modification = Timespec {
             tv_sec: time.div_euclid(NANOS_PER_SECOND),
             tv_nsec: time.rem_euclid(NANOS_PER_SECOND),
@@ -172,5 +205,6 @@ pub(crate) fn set_mode_and_time(place: &Place, mode: u32, modified: Option<i64>)
         let times = Timestamps { last_access, last_modification };
         rustix::fs::utimensat(&*place.parent, &place.name, &times, AtFlags::SYMLINK_NOFOLLOW)?;
     }
+
     Ok(())
 }

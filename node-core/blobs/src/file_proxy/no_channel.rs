@@ -1,5 +1,7 @@
-//! Channel on systems other than Linux, which have no proxy: their engines run in a virtual machine,
-//! and show all shared files as those of the user.
+//! Stand-in for the channel on systems other than Linux, which need no proxy.
+//!
+//! Their container engines run in a virtual machine, and all shared files appear to belong to the
+//! user.
 
 use std::{
     fs::File,

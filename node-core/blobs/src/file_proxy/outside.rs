@@ -1,8 +1,11 @@
-//! Files outside of the node's folder: the granted places of data folders, and paths that a person
-//! asks about.
+//! Access to files outside of the node's folder.
 //!
-//! Each operation starts at the open root folder of the node, which a node without root sends to its
-//! proxy. The proxy thus sees the disks that the node sees at this moment, and keeps none busy.
+//! These are paths that a user asks about, and *places*: folders or files elsewhere on the computer
+//! that were granted to an agent, and count as parts of its data folder.
+//!
+//! Each operation starts at `/` as the node has opened it. A node that does not run as `root` sends
+//! this open folder to its proxy. The proxy thus sees the disks that the node sees at this moment,
+//! and keeps none of them busy.
 
 #[cfg(unix)]
 mod access;
@@ -33,6 +36,7 @@ use crate::{
 /// block.
 #[derive(Debug)]
 pub struct OutsideFiles {
+    /// Open `/`; `None` on systems other than Unix.
     root: Option<File>,
     proxy: Option<ProxySession>,
 }
@@ -47,7 +51,7 @@ pub(crate) enum OutsideRequest {
     InPlace(Box<OutsidePlace>, PlaceOperation),
 }
 
-/// Operation on a place. Paths are those of the tree.
+/// Operation on a place. Paths are relative to the root of the tree, not to the place.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum PlaceOperation {
     Walk { exclude: Vec<String> },
@@ -69,7 +73,8 @@ pub(crate) enum EntryChange {
     CreateLink(Bytes),
     CreateHardLink(TreePath),
     SetAttributes(Attributes),
-    /// Refuses a file, which the mode of a folder could make a setuid program.
+    /// Sets the attributes of a folder. Refuses a file, because the mode of a folder could turn the
+    /// file into a setuid program.
     SetFolderAttributes(Attributes),
 }
 
@@ -91,15 +96,16 @@ impl OutsideFiles {
     ///
     /// The proxy has ended.
     pub fn new(proxy: Option<&FileProxy>) -> io::Result<Self> {
-        let root = cfg!(unix).then(|| File::open("/")).transpose()?;
-        Ok(Self { root, proxy: proxy.map(FileProxy::root_session).transpose()? })
+        let root = if cfg!(unix) { Some(File::open("/")?) } else { None };
+        let proxy = proxy.map(FileProxy::root_session).transpose()?;
+        Ok(Self { root, proxy })
     }
 
     /// Describes a path, and counts up to `max_files` entries of a folder.
     ///
     /// # Errors
     ///
-    /// I/O errors; a missing path is none.
+    /// I/O errors. A missing path is not an error.
     pub fn probe(&self, path: &Path, max_files: u64) -> io::Result<PathProbe> {
         let (response, _) = self.call(OutsideRequest::Probe { path: path.into(), max_files })?;
         let Response::Probed(probe) = response else { return Err(ErrorKind::InvalidInput.into()) };
@@ -113,12 +119,14 @@ impl OutsideFiles {
     /// I/O errors, also for a file of more than 1 MiB.
     pub fn read(&self, path: &Path) -> io::Result<Vec<u8>> {
         let (_, file) = self.call(OutsideRequest::OpenToRead(path.into()))?;
+        let file = file.ok_or(ErrorKind::NotFound)?;
 
         let mut bytes = Vec::new();
-        file.ok_or(ErrorKind::NotFound)?.take(Self::MAX_READ_SIZE + 1).read_to_end(&mut bytes)?;
+        file.take(Self::MAX_READ_SIZE + 1).read_to_end(&mut bytes)?;
         if bytes.len() as u64 > Self::MAX_READ_SIZE {
             return Err(ErrorKind::FileTooLarge.into());
         }
+
         Ok(bytes)
     }
 
@@ -154,6 +162,7 @@ impl OutsideFiles {
         self.operate(place, PlaceOperation::CheckUnused).map(drop)
     }
 
+    /// Performs an operation on a place, and returns the response with the file that it opened.
     pub(crate) fn operate(
         &self,
         place: &OutsidePlace,
@@ -162,6 +171,7 @@ impl OutsideFiles {
         self.call(OutsideRequest::InPlace(Box::new(place.clone()), operation))
     }
 
+    /// Performs a request through the proxy if there is one, and otherwise in this process.
     fn call(&self, request: OutsideRequest) -> io::Result<(Response, Option<File>)> {
         let root = self.root.as_ref().ok_or(ErrorKind::Unsupported)?;
         match &self.proxy {

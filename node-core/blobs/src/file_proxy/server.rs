@@ -1,4 +1,8 @@
-//! Side of the proxy that has the rights. As for the node, no path leaves its folder (O4).
+//! Server side of the file proxy, which runs in the privileged process.
+//!
+//! The first connection is the *lifeline*: it carries no requests, and the proxy ends when it
+//! closes. Every later connection is served by its own thread. As in the node, no path of a request
+//! can leave its folder (O4).
 
 use std::{
     fs::File,
@@ -36,6 +40,7 @@ impl FileProxy {
         let listener = ChannelListener::bind(root)?;
         let lifeline = listener.accept()?;
         let root = root.to_owned();
+
         // The threads are detached, and end with the process.
         drop(thread::spawn(move || {
             while let Ok(channel) = listener.accept() {
@@ -43,7 +48,9 @@ impl FileProxy {
                 drop(thread::spawn(move || answer_all(&channel, &root, owner)));
             }
         }));
-        let _closed = lifeline.receive();
+
+        // The client never sends on the lifeline, so this returns only when the client is gone.
+        let _ = lifeline.receive();
         Ok(())
     }
 }
@@ -54,12 +61,17 @@ fn answer_all(channel: &Channel, root: &Path, owner: FileOwner) -> io::Result<()
         let (bytes, sent_root) = channel.receive()?;
         let (folder, request): (Bytes, Request) =
             wire::from_bytes(&bytes).map_err(io::Error::other)?;
+
         let (response, file) = answer(root, &system_name(&folder.0), request, sent_root, owner)
             .unwrap_or_else(|error| (Response::Failed(error.to_string()), None));
-        channel.send(&wire::to_bytes(&response).map_err(io::Error::other)?, file.as_ref())?;
+
+        let reply = wire::to_bytes(&response).map_err(io::Error::other)?;
+        channel.send(&reply, file.as_ref())?;
     }
 }
 
+/// Performs one request on `folder`, which must lie in `root`. `sent_root` is the node's open `/`,
+/// which comes with requests for outside files.
 fn answer(
     root: &Path,
     folder: &Path,
@@ -69,44 +81,46 @@ fn answer(
 ) -> Result<(Response, Option<File>), ContentError> {
     check_inside(root, folder)?;
     let handle = FolderHandle::open(folder)?;
+
     match request {
         Request::Outside(request) => {
             let sent_root = sent_root.ok_or_else(|| io::Error::from(ErrorKind::InvalidInput))?;
-            return Ok(outside::perform(&sent_root, request)?);
+            Ok(outside::perform(&sent_root, request)?)
         }
         Request::Walk { exclude } => {
-            let entries = walk::walk(&handle, &exclude)?.into_iter();
-            let files = entries.map(|entry| (entry.path, entry.stat, entry.same_as)).collect();
-            return Ok((Response::Listed { folder: handle.root().stat()?.id(), files }, None));
+            let files = walk::walk(&handle, &exclude)?
+                .into_iter()
+                .map(|entry| (entry.path, entry.stat, entry.same_as))
+                .collect();
+            Ok((Response::Listed { folder: handle.root().stat()?.id(), files }, None))
         }
-        Request::Open { path, kind } => {
-            return match OpenEntry::open(&handle, &path, kind) {
-                Ok(entry) => Ok(Response::opened(entry)),
-                Err(error) if walk::has_vanished(&error) => Ok((Response::Vanished, None)),
-                Err(error) => Err(error.into()),
-            };
-        }
+        Request::Open { path, kind } => match OpenEntry::open(&handle, &path, kind) {
+            Ok(entry) => Ok(Response::opened(entry)),
+            Err(error) if walk::has_vanished(&error) => Ok((Response::Vanished, None)),
+            Err(error) => Err(error.into()),
+        },
         Request::SetOwners(owners) => {
             for (path, owner) in owners {
                 let place = handle.place(&path)?;
                 set_owner(&place, owner).map_err(|error| error.at(&place.path))?;
             }
             disk::sync_volume(folder)?;
+            Ok((Response::Done, None))
         }
         Request::Move { to, selection } => {
             let to = system_name(&to.0);
             check_inside(root, &to)?;
             let is_complete = move_files(folder, &to, &selection)?;
-            return Ok((Response::Moved { is_complete }, None));
+            Ok((Response::Moved { is_complete }, None))
         }
         Request::Reclaim => {
             for entry in walk::walk(&handle, &[])? {
                 disk::change_owner(&handle.place(&entry.path)?, node_owner)?;
             }
             disk::change_owner(&handle.root(), node_owner)?;
+            Ok((Response::Done, None))
         }
     }
-    Ok((Response::Done, None))
 }
 
 fn check_inside(root: &Path, folder: &Path) -> Result<(), ContentError> {
@@ -122,9 +136,11 @@ fn set_owner(place: &Place, owner: FileOwner) -> Result<(), ContentError> {
     if stat.inode.is_some_and(|inode| inode.owner == owner) {
         return Ok(());
     }
+
     disk::change_owner(place, owner)?;
     if stat.kind != StatKind::Link {
         disk::set_mode_and_time(place, stat.mode, None)?;
     }
+
     Ok(())
 }

@@ -1,4 +1,7 @@
 //! Compares and combines parts of trees, with one leaf of each in memory.
+//!
+//! The entries of every tree are sorted by path. Two cursors can therefore advance through two
+//! trees side by side, as in a merge, however large the trees are.
 
 use std::{
     collections::{BTreeSet, VecDeque},
@@ -19,7 +22,9 @@ use crate::{
 pub(super) struct EntryCursor<'a> {
     store: &'a ContentStore,
     tree: ContentId,
+    /// Selected leaves that are not loaded yet.
     leaves: VecDeque<Child>,
+    /// Remaining entries of the loaded leaf.
     entries: VecDeque<Entry>,
     /// Path of the entry that was loaded last.
     last: TreePath,
@@ -33,11 +38,14 @@ impl<'a> EntryCursor<'a> {
         scope: &TreePath,
     ) -> Result<Self, ContentError> {
         Self::new(store, tree, |first, next| {
-            (first <= scope || scope.contains(first)) && next.is_none_or(|next| next > scope)
+            let starts_after_scope = first > scope && !scope.contains(first);
+            let ends_before_scope = next.is_some_and(|next| next <= scope);
+            !starts_after_scope && !ends_before_scope
         })
     }
 
-    /// Selects leaves by their first path, and that of the next leaf.
+    /// Selects the leaves that `select` accepts. It gets the first path of a leaf, and the first
+    /// path of the next leaf.
     fn new(
         store: &'a ContentStore,
         tree: ContentId,
@@ -50,19 +58,24 @@ impl<'a> EntryCursor<'a> {
                 leaves.push_back(leaf);
             }
         }
+
         Ok(Self { store, tree, leaves, entries: VecDeque::new(), last: TreePath::default() })
     }
 
     /// Skips the entries before `path`, and takes the one at that path.
     pub(super) fn take(&mut self, path: &TreePath) -> Result<Option<Entry>, ContentError> {
         while self.peek()?.is_some_and(|next| next <= path) {
-            if let Some(entry) = self.entries.pop_front().filter(|entry| entry.path == *path) {
+            if let Some(entry) = self.entries.pop_front()
+                && entry.path == *path
+            {
                 return Ok(Some(entry));
             }
         }
+
         Ok(None)
     }
 
+    /// Returns the path of the next entry, and loads the next leaf if necessary.
     fn peek(&mut self) -> Result<Option<&TreePath>, ContentError> {
         while self.entries.is_empty()
             && let Some(leaf) = self.leaves.pop_front()
@@ -75,12 +88,17 @@ impl<'a> EntryCursor<'a> {
                 self.entries.push_back(entry);
             }
         }
+
         Ok(self.entries.front().map(|entry| &entry.path))
     }
 
-    /// Returns the next path of either cursor.
+    /// Returns the smaller of the next paths of two cursors; `None` if both are at their end.
     fn next_path(&mut self, other: &mut Self) -> Result<Option<TreePath>, ContentError> {
-        Ok(self.peek()?.into_iter().chain(other.peek()?).min().cloned())
+        let next = match (self.peek()?, other.peek()?) {
+            (Some(ours), Some(theirs)) => Some(ours.min(theirs)),
+            (ours, theirs) => ours.or(theirs),
+        };
+        Ok(next.cloned())
     }
 }
 
@@ -94,8 +112,11 @@ impl ContentStore {
         Ok(self.entry_at(tree, &TreePath::from_path(path)?)?.is_some())
     }
 
-    /// Returns the tree `base`, with `paths` as they are in `source`, or else without them. The
-    /// result is freed unless it is [kept](Self::keep) under a [guard](Self::guard) from before.
+    /// Returns the tree `base` with `paths` as they are in `source`. Without a `source`, the paths
+    /// are removed.
+    ///
+    /// The result is freed unless it is [kept](Self::keep) under a [guard](Self::guard) from before
+    /// this call.
     ///
     /// # Errors
     ///
@@ -107,24 +128,34 @@ impl ContentStore {
         source: Option<ContentId>,
     ) -> Result<StoredFolder, ContentError> {
         let _guard = self.guard();
-        let scopes = paths.iter().map(|path| TreePath::from_path(path.as_ref()));
-        let scopes: Vec<TreePath> = scopes.collect::<Result<_, _>>()?;
+        let scopes: Vec<TreePath> = paths
+            .iter()
+            .map(|path| TreePath::from_path(path.as_ref()))
+            .collect::<Result<_, _>>()?;
         let scope_of = |path: &TreePath| scopes.iter().position(|scope| scope.contains(path));
 
-        let mut outer = EntryCursor::new(self, base, |first, next| {
+        // A leaf of `base` that lies entirely within one replaced path need not be read.
+        let mut base_entries = EntryCursor::new(self, base, |first, next| {
             scope_of(first).is_none() || scope_of(first) != next.and_then(scope_of)
         })?;
-        let mut inner = EntryCursor::new(self, source.unwrap_or(base), |_, _| source.is_some())?;
+        // Without a source, this cursor selects no leaves.
+        let mut source_entries =
+            EntryCursor::new(self, source.unwrap_or(base), |_, _| source.is_some())?;
 
         let mut tree = TreeBuilder::new(self, Class::Data);
-        while let Some(path) = outer.next_path(&mut inner)? {
-            let (kept, replacing) = (outer.take(&path)?, inner.take(&path)?);
-            let entry = if scope_of(&path).is_some() { replacing } else { kept };
-            entry.map_or(Ok(()), |entry| tree.push(entry, None))?;
+        while let Some(path) = base_entries.next_path(&mut source_entries)? {
+            let in_base = base_entries.take(&path)?;
+            let in_source = source_entries.take(&path)?;
+
+            let chosen = if scope_of(&path).is_some() { in_source } else { in_base };
+            if let Some(entry) = chosen {
+                tree.push(entry, None)?;
+            }
         }
 
         let root = self.root(base)?;
-        Ok(tree.finish(root.agent, root.folder)?.0)
+        let (stored, _leaves) = tree.finish(root.agent, root.folder)?;
+        Ok(stored)
     }
 
     pub(super) fn entry_at(
@@ -135,27 +166,30 @@ impl ContentStore {
         EntryCursor::around(self, tree, path)?.take(path)
     }
 
-    /// Passes each path at or below `scope` in which two trees differ to `visitor`, with the entries
-    /// of both. Leaves that the trees share are not read.
+    /// Passes each path at or below `scope` in which two trees differ to `visitor`, with the
+    /// entries of both. Leaves that the trees share are not read.
     pub(crate) fn visit_differences(
         &self,
-        [old, new]: [ContentId; 2],
+        [old_tree, new_tree]: [ContentId; 2],
         scope: &TreePath,
         mut visitor: impl FnMut(&TreePath, Option<&Entry>, Option<&Entry>) -> Result<(), ContentError>,
     ) -> Result<(), ContentError> {
-        let mut old = EntryCursor::around(self, old, scope)?;
-        let mut new = EntryCursor::around(self, new, scope)?;
-        let [old_ids, new_ids] = [&old, &new]
-            .map(|cursor| cursor.leaves.iter().map(|leaf| leaf.id).collect::<BTreeSet<_>>());
+        let mut old = EntryCursor::around(self, old_tree, scope)?;
+        let mut new = EntryCursor::around(self, new_tree, scope)?;
+
+        let old_ids: BTreeSet<_> = old.leaves.iter().map(|leaf| leaf.id).collect();
+        let new_ids: BTreeSet<_> = new.leaves.iter().map(|leaf| leaf.id).collect();
         old.leaves.retain(|leaf| !new_ids.contains(&leaf.id));
         new.leaves.retain(|leaf| !old_ids.contains(&leaf.id));
 
         while let Some(path) = old.next_path(&mut new)? {
-            let (before, after) = (old.take(&path)?, new.take(&path)?);
+            let before = old.take(&path)?;
+            let after = new.take(&path)?;
             if before != after && scope.contains(&path) {
                 visitor(&path, before.as_ref(), after.as_ref())?;
             }
         }
+
         Ok(())
     }
 }

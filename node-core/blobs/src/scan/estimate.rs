@@ -1,15 +1,17 @@
 //! Measures the room that a scan needs, without storing anything.
+//!
+//! Changed files are cut into chunks as in a real scan, and the chunks that the store lacks are
+//! added up. The result is an estimate, because the overhead of pages is not counted.
 
 use std::{collections::BTreeSet, io};
 
 use covey_types::ContentId;
-use fastcdc::v2020::StreamCDC;
 
 use super::Scan;
 use crate::{
     ContentError, ContentStore, ScanSource,
     disk::StatKind,
-    file::{CHUNK_SIZE, MAX_INLINE},
+    file::{MAX_INLINE, cut_into_chunks},
     index::Class,
     open_entry::{OpenEntry, Source},
     record_cache::RecordReader,
@@ -31,26 +33,32 @@ impl ContentStore {
     ) -> Result<u64, ContentError> {
         let scan = Scan::of(self, source, None, last)?;
         let mut reader = RecordReader::new(self, &scan.previous_record);
-        let (min, average, max) = CHUNK_SIZE;
         let mut new_chunks = BTreeSet::new();
         let mut size = 0;
+
         for file in scan.disk_entries.iter().filter(|file| file.stat.kind == StatKind::File) {
             let previous = reader.entry(file)?;
+
+            // A small file has no chunks to look up, so it counts in full if its time has changed.
             if file.stat.size <= MAX_INLINE as u64 {
                 let time = previous.and_then(|previous| previous.entry.attributes.modified);
-                size += if time == Some(file.stat.modified) { 0 } else { file.stat.size };
+                if time != Some(file.stat.modified) {
+                    size += file.stat.size;
+                }
                 continue;
             }
-            if let Some(previous) = previous.filter(|previous| previous.is_current)
+
+            if let Some(previous) = previous
+                && previous.is_current
                 && self.has_all(previous.entry.references(), Class::Data)?
             {
                 continue;
             }
 
-            let Some(OpenEntry { source: Source::File(source), .. }) = scan.open(file)? else {
+            let Some(OpenEntry { source: Source::File(handle), .. }) = scan.open(file)? else {
                 continue;
             };
-            for chunk in StreamCDC::new(source, min, average, max) {
+            for chunk in cut_into_chunks(handle) {
                 let bytes = chunk.map_err(io::Error::from)?.data;
                 let id = hash(&bytes);
                 if !self.contains(&id, Class::Data)? && new_chunks.insert(id) {
@@ -61,6 +69,7 @@ impl ContentStore {
                 }
             }
         }
+
         Ok(size)
     }
 }

@@ -1,4 +1,8 @@
-//! Source of a scan: a folder, and the places elsewhere on the computer that count as parts of it.
+//! Input of a scan, and its progress.
+//!
+//! A scan reads one folder, and any number of *places*: folders or files elsewhere on the computer
+//! that count as parts of it. In the resulting tree, each place appears under a path of the folder,
+//! much like a mount.
 
 use std::{
     io::{self, ErrorKind, Read},
@@ -25,7 +29,8 @@ pub struct ScanSource<'a> {
     pub exclude: &'a [String],
     /// Proxy whose rights the scan uses.
     pub proxy: Option<&'a FileProxy>,
-    /// Places that cover their paths in `folder`, which must have the parents of these paths.
+    /// Places that hide whatever `folder` has at their paths. The parents of these paths must exist
+    /// in `folder`.
     pub places: &'a [OutsidePlace],
     /// File that keeps the stamps of unchanged files across restarts. Scans with the same file
     /// share these stamps, whatever their folder.
@@ -42,7 +47,10 @@ pub struct CopyProgress {
 }
 
 /// Reader that reports its bytes as progress.
-pub(super) struct CountedReader<'a, R>(pub(super) R, pub(super) &'a CopyProgress);
+pub(super) struct CountedReader<'a, R> {
+    pub(super) reader: R,
+    pub(super) progress: &'a CopyProgress,
+}
 
 /// Places of a scan.
 #[derive(Debug)]
@@ -86,19 +94,19 @@ impl CopyProgress {
 
 impl<R: Read> Read for CountedReader<'_, R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let Self(reader, progress) = self;
-        if progress.is_cancelled() {
+        if self.progress.is_cancelled() {
             return Err(io::Error::other("the copy was cancelled"));
         }
 
-        let count = reader.read(buffer)?;
-        progress.done_bytes.fetch_add(count as u64, Ordering::Relaxed);
+        let count = self.reader.read(buffer)?;
+        self.progress.done_bytes.fetch_add(count as u64, Ordering::Relaxed);
         Ok(count)
     }
 }
 
 impl ScannedPlaces {
-    /// Puts the entries of the places of `source` among those of its folder; `None` without places.
+    /// Lists the places of `source`, and merges their entries into the `entries` of its folder.
+    /// Returns `None` if there are no places.
     pub(super) fn merge(
         source: ScanSource<'_>,
         entries: &mut Vec<DiskEntry>,
@@ -110,7 +118,10 @@ impl ScannedPlaces {
         let files = OutsideFiles::new(source.proxy)?;
         for place in source.places {
             let parent = place.key.parent();
-            if !entries.iter().any(|it| it.path == parent && it.stat.kind == StatKind::Folder) {
+            let has_parent = entries
+                .iter()
+                .any(|entry| entry.path == parent && entry.stat.kind == StatKind::Folder);
+            if !has_parent {
                 return Err(parent.to_error());
             }
 
@@ -118,9 +129,11 @@ impl ScannedPlaces {
             let (Response::Listed { files: listed, .. }, _) = files.operate(place, walk)? else {
                 return Err(io::Error::from(ErrorKind::InvalidInput).into());
             };
-            let listed = listed.into_iter();
+
             entries.retain(|entry| !place.key.contains(&entry.path));
-            entries.extend(listed.map(|(path, stat, first)| DiskEntry::new(path, stat, first)));
+            for (path, stat, same_as) in listed {
+                entries.push(DiskEntry::new(path, stat, same_as));
+            }
         }
 
         entries.sort_by(|a, b| a.path.cmp(&b.path));
@@ -130,14 +143,17 @@ impl ScannedPlaces {
     /// Opens a file; `None` if it is in no place.
     pub(super) fn open(&self, file: &DiskEntry) -> Option<io::Result<OpenEntry>> {
         let place = self.places.iter().find(|place| place.key.contains(&file.path))?;
+
         let kind = file.stat.kind;
         let result = self.files.operate(place, PlaceOperation::Open(file.path.clone(), kind));
-        Some(result.and_then(|(response, file)| response.into_entry(kind, file)))
+        Some(result.and_then(|(response, handle)| response.into_entry(kind, handle)))
     }
 
     /// Makes all writes to the disks of the places durable.
     pub(super) fn sync(&self) -> io::Result<()> {
-        let sync = |place| self.files.operate(place, PlaceOperation::Sync).map(drop);
-        self.places.iter().try_for_each(sync)
+        for place in &self.places {
+            self.files.operate(place, PlaceOperation::Sync)?;
+        }
+        Ok(())
     }
 }

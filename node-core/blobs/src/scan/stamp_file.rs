@@ -1,6 +1,8 @@
-//! Copy of a folder record on the disk, which spares a restarted node the reading of all files.
+//! Copy of a folder record on the disk, so that a restarted node need not read all files again.
 //!
-//! An outdated copy is harmless, because a changed file has another stamp.
+//! The record has a *stamp*, a hash of the metadata, for each file of the last scan. An outdated
+//! copy is harmless, because a changed file has another stamp. The copy is therefore not rewritten
+//! after every scan.
 
 use std::{
     fs, io,
@@ -18,12 +20,13 @@ use crate::{
     record::{FolderRecord, RecordedLeaf},
 };
 
-/// Age from which any new stamp renews the copy. For 100,000 files it has some megabytes.
+/// Age from which any new stamp renews the copy. Renewals are rare, because the copy takes several
+/// megabytes for 100,000 files.
 const MAX_AGE: Duration = Duration::from_hours(1);
 /// Size of newly stamped files that renews the copy at once: some seconds of reading.
 const MAX_UNSAVED_BYTES: u64 = 256 << 20;
 
-/// File with the leaves of a record, after their hash.
+/// File that contains a checksum, followed by the leaves of a record.
 #[derive(Debug)]
 pub(super) struct StampFile {
     path: PathBuf,
@@ -39,15 +42,23 @@ impl StampFile {
 
     /// Returns the latest record; `None` if there is no intact one.
     pub(super) fn record(&self, store: &ContentStore) -> Option<Arc<FolderRecord>> {
-        store.record(self.folder).or_else(|| {
-            let bytes = fs::read(&self.path).ok()?;
-            let (hash, body) = bytes.split_first_chunk::<32>()?;
-            let leaves = (blake3::hash(body) == *hash).then(|| wire::from_bytes(body))?.ok()?;
-            Some(Arc::new(FolderRecord { folder: self.folder, is_written: false, leaves }))
-        })
+        if let Some(cached) = store.record(self.folder) {
+            return Some(cached);
+        }
+
+        let bytes = fs::read(&self.path).ok()?;
+        let (checksum, body) = bytes.split_first_chunk::<32>()?;
+        if blake3::hash(body) != *checksum {
+            tracing::debug!(path = %self.path.display(), "saved stamps are damaged, and ignored");
+            return None;
+        }
+
+        let leaves = wire::from_bytes(body).ok()?;
+        Some(Arc::new(FolderRecord { folder: self.folder, is_written: false, leaves }))
     }
 
-    /// Caches the record of a scan that gave new stamps to `stamped_bytes` of files.
+    /// Caches the record of a scan that gave new stamps to `stamped_bytes` of files, and renews the
+    /// copy on the disk if that is due.
     pub(super) fn remember(
         &self,
         store: &ContentStore,
@@ -57,6 +68,7 @@ impl StampFile {
         let written = fs::metadata(&self.path).and_then(|file| file.modified());
         let is_recent = written.is_ok_and(|time| time.elapsed().is_ok_and(|age| age < MAX_AGE));
         let tolerated_bytes = if is_recent { MAX_UNSAVED_BYTES } else { 0 };
+
         if stamped_bytes > tolerated_bytes
             && let Err(error) = self.write(&leaves)
         {
@@ -68,6 +80,7 @@ impl StampFile {
 
     fn write(&self, leaves: &[RecordedLeaf]) -> io::Result<()> {
         let body = wire::to_bytes(&leaves).map_err(io::Error::other)?;
-        volume::replace(&self.path, &[blake3::hash(&body).as_bytes(), body.as_slice()].concat())
+        let checksum = blake3::hash(&body);
+        volume::replace(&self.path, &[checksum.as_bytes(), body.as_slice()].concat())
     }
 }

@@ -1,4 +1,8 @@
-//! Performs requests for outside files. Paths are opened name by name, and no name may be a link (O6).
+//! Performs requests for files outside of the node's folder, in the node or in its proxy.
+//!
+//! This code may have the rights of `root` while other programs change the same folders. Paths are
+//! therefore opened name by name, and no name may be a link (O6). Each operation on a place (a
+//! folder or file that counts as part of a data folder) first checks that it was not replaced.
 
 use std::{
     collections::BTreeSet,
@@ -40,49 +44,64 @@ pub(crate) fn perform(
     root: &File,
     request: OutsideRequest,
 ) -> io::Result<(Response, Option<File>)> {
-    let file = match request {
+    match request {
         OutsideRequest::InPlace(place, operation) => {
-            return OpenPlace::open(root, &place)?.perform(root, operation);
+            OpenPlace::open(root, &place)?.perform(root, operation)
         }
         OutsideRequest::Probe { path, max_files } => {
-            return Ok((Response::Probed(probe::probe(root, &path, max_files)?), None));
+            let probe = probe::probe(root, &path, max_files)?;
+            Ok((Response::Probed(probe), None))
         }
         OutsideRequest::OpenToRead(path) => {
-            let entry = entry_below(root, &path);
-            unless_vanished(entry.and_then(|entry| disk::open_file(&entry)))?
+            let opened = entry_below(root, &path).and_then(|entry| disk::open_file(&entry));
+            Ok((Response::Done, unless_vanished(opened)?))
         }
         OutsideRequest::OpenToWrite(path) => {
-            Some(change::open_or_create(&entry_below(root, &path)?)?)
+            let file = change::open_or_create(&entry_below(root, &path)?)?;
+            Ok((Response::Done, Some(file)))
         }
-        OutsideRequest::CreateFolder(path) => change::create_folders(root, &path).map(|()| None)?,
-    };
-    Ok((Response::Done, file))
+        OutsideRequest::CreateFolder(path) => {
+            change::create_folders(root, &path)?;
+            Ok((Response::Done, None))
+        }
+    }
 }
 
 impl<'a> OpenPlace<'a> {
     /// Opens a place. No error has the kind `NotFound`, which a scan takes for a deleted file.
     fn open(root: &File, place: &'a OutsidePlace) -> io::Result<Self> {
+        Self::open_unless_replaced(root, place)
+            .map_err(|error| io::Error::other(format!("{}: {error}", place.path().display())))
+    }
+
+    /// Opens a place, and checks that it is still the folder or file that was probed.
+    fn open_unless_replaced(root: &File, place: &'a OutsidePlace) -> io::Result<Self> {
         let path = place.path();
         let is_folder = place.probe.kind == PathKind::Folder;
-        let open = || {
-            let folder = if is_folder { path } else { path.parent().unwrap_or(path) };
-            let open_place = Self { place, folder: descend(root, folder)? };
-            let stat = open_place.entry(&place.key)?.stat()?;
+        let folder = if is_folder { path } else { path.parent().unwrap_or(path) };
+        let open_place = Self { place, folder: descend(root, folder)? };
+        let stat = open_place.entry(&place.key)?.stat()?;
 
-            // Editors replace a file by another one.
-            let is_same = stat.id().zip(place.probe.id).is_some_and(|(now, before)| {
-                now == before && is_folder
-                    || now.device == before.device && stat.kind == StatKind::File
-            });
-            if is_same { Ok(open_place) } else { Err(io::Error::other("it was replaced")) }
+        let is_same = match (stat.id(), place.probe.id) {
+            // Editors save a file by replacing it, so only its device has to stay the same.
+            (Some(now), Some(before)) if stat.kind == StatKind::File => now.device == before.device,
+            (Some(now), Some(before)) => is_folder && now == before,
+            _ => false,
         };
-        open().map_err(|error| io::Error::other(format!("{}: {error}", path.display())))
+        if !is_same {
+            return Err(io::Error::other("it was replaced"));
+        }
+
+        Ok(open_place)
     }
 
     /// Returns the entry at a path of the tree.
     pub(super) fn entry(&self, path: &TreePath) -> io::Result<Place> {
-        let rest = path.strip_prefix(&self.place.key).filter(|_| path.is_valid());
-        let name = match (rest, self.place.probe.kind) {
+        if !path.is_valid() {
+            return Err(io::Error::other(path.to_error()));
+        }
+
+        let name = match (path.strip_prefix(&self.place.key), self.place.probe.kind) {
             (Some(rest), PathKind::Folder) => rest.to_path(),
             (Some(rest), PathKind::File) if rest.is_root() => {
                 self.place.path().file_name().unwrap_or_default().into()
@@ -91,9 +110,11 @@ impl<'a> OpenPlace<'a> {
         };
 
         let entry = entry_below(&self.folder, &name)?;
-        if self.place.is_on_other_device(&Stat::from_metadata(&entry.parent.dir_metadata()?)) {
+        let parent_stat = Stat::from_metadata(&entry.parent.dir_metadata()?);
+        if self.place.is_on_other_device(&parent_stat) {
             return Err(ErrorKind::CrossesDevices.into());
         }
+
         Ok(Place { path: self.place.on_disk(path), ..entry })
     }
 
@@ -101,19 +122,16 @@ impl<'a> OpenPlace<'a> {
     /// 5.8 reports no mount ids.
     #[cfg(target_os = "linux")]
     pub(super) fn check_same_mount(&self, entry: &Place) -> io::Result<()> {
-        use rustix::fs::{AtFlags, StatxFlags, statx};
-
-        let mount_of = |folder, name: &Path| {
-            let flags = AtFlags::SYMLINK_NOFOLLOW | AtFlags::NO_AUTOMOUNT;
-            statx(folder, name, flags, StatxFlags::MNT_ID).ok().map(|stat| stat.stx_mnt_id)
-        };
-        let (parent, itself) = (entry.parent.as_fd(), Path::new("."));
-        let mount = mount_of(parent, &entry.name).or_else(|| mount_of(parent, itself));
+        // An entry that does not exist yet will be created on the mount of its parent.
+        let parent = entry.parent.as_fd();
+        let itself = Path::new(".");
+        let mount = mount_id(parent, &entry.name).or_else(|| mount_id(parent, itself));
 
         let is_folder = self.place.probe.kind == PathKind::Folder;
-        if is_folder && mount != mount_of(self.folder.as_fd(), itself) {
+        if is_folder && mount != mount_id(&self.folder, itself) {
             return Err(io::Error::other("another disk was mounted there meanwhile"));
         }
+
         Ok(())
     }
 
@@ -124,25 +142,34 @@ impl<'a> OpenPlace<'a> {
     ) -> io::Result<(Response, Option<File>)> {
         match operation {
             PlaceOperation::Walk { exclude } => {
-                let entries = self.walk(&exclude)?.into_iter();
-                let files = entries.map(|entry| (entry.path, entry.stat, entry.same_as)).collect();
+                let files = self
+                    .walk(&exclude)?
+                    .into_iter()
+                    .map(|entry| (entry.path, entry.stat, entry.same_as))
+                    .collect();
                 Ok((Response::Listed { folder: None, files }, None))
             }
             PlaceOperation::Open(path, kind) => {
                 let result = self.entry(&path).and_then(|entry| OpenEntry::at(&entry, kind));
                 match unless_vanished(result)? {
                     Some(entry) => Ok(Response::opened(entry)),
+                    // A scan must not conclude that the whole place was deleted.
                     None if path == self.place.key => Err(io::Error::other("it is being replaced")),
                     None => Ok((Response::Vanished, None)),
                 }
             }
-            PlaceOperation::CheckUnused => self.check_unused(root).map(|()| (Response::Done, None)),
+            PlaceOperation::CheckUnused => {
+                self.check_unused(root)?;
+                Ok((Response::Done, None))
+            }
             PlaceOperation::Sync => {
                 #[cfg(target_os = "linux")]
                 rustix::fs::syncfs(&self.folder)?;
                 #[cfg(not(target_os = "linux"))]
                 rustix::fs::sync();
-                self.folder.sync_all().map(|()| (Response::Done, None))
+
+                self.folder.sync_all()?;
+                Ok((Response::Done, None))
             }
             PlaceOperation::Change(path, entry_change) => {
                 Ok((Response::Done, change::apply(self, &path, entry_change)?))
@@ -157,28 +184,37 @@ impl<'a> OpenPlace<'a> {
 
         if self.place.probe.kind == PathKind::Folder {
             let handle = FolderHandle::from_file(self.folder.try_clone()?, self.place.path());
-            let inner = walk::walk_place(&handle, self.place, exclude);
-            entries.extend(inner.map_err(io::Error::other)?);
+            let inner = walk::walk_place(&handle, self.place, exclude).map_err(io::Error::other)?;
+            entries.extend(inner);
         }
+
         Ok(entries)
     }
 
-    /// Searches the open files of all processes. A link in `fd` has the mode of the open file.
+    /// Fails if a process has a writable file of the place open for writing, according to `/proc`.
     fn check_unused(&self, root: &File) -> io::Result<()> {
         let mut files = self.walk(&[])?;
         files.retain(|file| file.stat.kind == StatKind::File && self.place.may_write(&file.path));
         let ids: BTreeSet<FileId> = files.iter().filter_map(|file| file.stat.id()).collect();
-        // Names are compared first, because the files of a dead network share block.
+
+        // Names are compared before ids, because reading the id of a file on a dead network share
+        // would block.
         let names: BTreeSet<_> = files
             .iter()
             .filter_map(|file| Some(self.place.on_disk(&file.path).file_name()?.to_owned()))
             .collect();
 
-        let processes = entry_below(root, Path::new("/proc"))?;
-        for process in fs::read_dir(processes.pinned_path()).into_iter().flatten().flatten() {
-            for link in fs::read_dir(process.path().join("fd")).into_iter().flatten().flatten() {
+        // Processes that have ended or may not be inspected are skipped, as is a missing `/proc`.
+        let proc_folder = entry_below(root, Path::new("/proc"))?;
+        let Ok(processes) = fs::read_dir(proc_folder.pinned_path()) else { return Ok(()) };
+        for process in processes.flatten() {
+            let Ok(links) = fs::read_dir(process.path().join("fd")) else { continue };
+
+            // Each open file has a link in `fd`, whose mode shows how the file was opened.
+            for link in links.flatten() {
                 if let Ok(target) = link.path().read_link()
-                    && let Some(name) = target.file_name().filter(|name| names.contains(*name))
+                    && let Some(name) = target.file_name()
+                    && names.contains(name)
                     && link.metadata().is_ok_and(|link| !link.permissions().readonly())
                     && let Ok(file) = fs::metadata(link.path())
                     && ids.contains(&FileId { device: file.dev(), number: file.ino() })
@@ -194,8 +230,19 @@ impl<'a> OpenPlace<'a> {
                 }
             }
         }
+
         Ok(())
     }
+}
+
+/// Returns the id of the mount that has `name` in `folder`; `None` if the entry cannot be examined.
+#[cfg(target_os = "linux")]
+fn mount_id(folder: impl AsFd, name: &Path) -> Option<u64> {
+    use rustix::fs::{AtFlags, StatxFlags, statx};
+
+    let flags = AtFlags::SYMLINK_NOFOLLOW | AtFlags::NO_AUTOMOUNT;
+    let stat = statx(folder, name, flags, StatxFlags::MNT_ID).ok()?;
+    Some(stat.stx_mnt_id)
 }
 
 /// Opens one name in a folder. A link counts as a missing entry.
@@ -208,17 +255,30 @@ pub(super) fn open_name(folder: impl AsFd, name: &Path, flags: OFlags) -> io::Re
 
 /// Opens the folder `path` below `start`.
 pub(super) fn descend(start: &File, path: &Path) -> io::Result<File> {
-    path.components().try_fold(start.try_clone()?, |folder, part| match part {
-        Component::Normal(name) => open_name(&folder, name.as_ref(), OFlags::DIRECTORY),
-        Component::RootDir | Component::CurDir => Ok(folder),
-        Component::ParentDir | Component::Prefix(_) => Err(ErrorKind::InvalidInput.into()),
-    })
+    let mut folder = start.try_clone()?;
+    for part in path.components() {
+        match part {
+            Component::Normal(name) => {
+                folder = open_name(&folder, name.as_ref(), OFlags::DIRECTORY)?;
+            }
+            Component::RootDir | Component::CurDir => {}
+            Component::ParentDir | Component::Prefix(_) => {
+                return Err(ErrorKind::InvalidInput.into());
+            }
+        }
+    }
+
+    Ok(folder)
 }
 
 /// Returns the entry `path` below `start`; an empty path stands for `start` itself.
 pub(super) fn entry_below(start: &File, path: &Path) -> io::Result<Place> {
-    let (parent, name) = path.parent().zip(path.file_name()).unwrap_or((path, ".".as_ref()));
-    let parent = Arc::new(Dir::from_std_file(descend(start, parent)?));
+    let (parent_path, name) = match (path.parent(), path.file_name()) {
+        (Some(parent), Some(name)) => (parent, Path::new(name)),
+        _ => (path, Path::new(".")),
+    };
+
+    let parent = Arc::new(Dir::from_std_file(descend(start, parent_path)?));
     Ok(Place { parent, name: name.into(), path: path.to_owned() })
 }
 

@@ -1,5 +1,9 @@
-//! Changes single entries of a place. Contents and attributes change through open files, so a link
-//! that takes the place of an entry leads nowhere.
+//! Changes single entries of a place: a user's folder or file that counts as part of a data folder.
+//!
+//! These are the steps of a restore in place. An entry is deleted or overwritten only if it is
+//! still in the state that the last scan saved; an unknown entry in the way is renamed (O6).
+//! Contents and attributes change through open files, so a link that another program swaps in for
+//! an entry is never followed.
 
 use std::{
     fs::{File, Permissions},
@@ -31,13 +35,15 @@ pub(super) fn apply(
     path: &TreePath,
     change: EntryChange,
 ) -> io::Result<Option<File>> {
+    if !open.place.may_write(path) {
+        return Err(io::Error::other("Covey may not write there"));
+    }
+
+    // The top of the place may be modified, but never deleted or replaced.
     let keeps_inode = matches!(
         change,
         EntryChange::Patch(_) | EntryChange::SetAttributes(_) | EntryChange::SetFolderAttributes(_)
     );
-    if !open.place.may_write(path) {
-        return Err(io::Error::other("Covey may not write there"));
-    }
     if *path == open.place.key && !keeps_inode {
         return Err(io::Error::other("it is write-protected, or has a second hard link"));
     }
@@ -48,7 +54,10 @@ pub(super) fn apply(
 
     match change {
         EntryChange::Patch(saved) => return open_to_patch(&entry, saved),
-        EntryChange::CreateFile => return make_way(&entry).and_then(|()| create(&entry)).map(Some),
+        EntryChange::CreateFile => {
+            make_way(&entry)?;
+            return Ok(Some(create(&entry)?));
+        }
         EntryChange::Remove(saved) => remove(&entry, saved)?,
         EntryChange::CreateFolder => {
             if !entry.stat().is_ok_and(|stat| stat.kind == StatKind::Folder) {
@@ -75,6 +84,7 @@ pub(super) fn apply(
             set_attributes(&entry, &attributes, OFlags::DIRECTORY)?;
         }
     }
+
     Ok(None)
 }
 
@@ -84,6 +94,7 @@ pub(super) fn open_or_create(entry: &Place) -> io::Result<File> {
         if stat.kind != StatKind::File {
             return Err(io::Error::other("it is a link, or no regular file"));
         }
+
         let file = open_name(&*entry.parent, &entry.name, OFlags::WRONLY)?;
         if stat_of(&file)?.inode.is_some_and(|inode| inode.links > 1) {
             return Err(io::Error::other("it has another hard link, which would change too"));
@@ -93,11 +104,14 @@ pub(super) fn open_or_create(entry: &Place) -> io::Result<File> {
 
     let file = create(entry)?;
     let owner = Stat::from_metadata(&entry.parent.dir_metadata()?).inode.map(|inode| inode.owner);
-    if_supported(fchown(&file, owner.map(|it| it.user), owner.map(|it| it.group)))?;
+    let user = owner.map(|owner| owner.user);
+    let group = owner.map(|owner| owner.group);
+    if_supported(fchown(&file, user, group))?;
+
     Ok(file)
 }
 
-/// Creates a folder and its parents durably, as an engine does for a bind mount.
+/// Creates a folder and its parents durably, as a container engine does for a bind mount.
 pub(super) fn create_folders(root: &File, path: &Path) -> io::Result<()> {
     if let Some(parent) = path.parent()
         && unless_vanished(descend(root, path))?.is_none()
@@ -106,6 +120,7 @@ pub(super) fn create_folders(root: &File, path: &Path) -> io::Result<()> {
         entry_below(root, path)?.create_folder()?;
         descend(root, parent)?.sync_all()?;
     }
+
     Ok(())
 }
 
@@ -113,6 +128,7 @@ fn create(entry: &Place) -> io::Result<File> {
     open_name(&*entry.parent, &entry.name, OFlags::WRONLY | OFlags::CREATE | OFlags::EXCL)
 }
 
+/// Deletes an entry that is still in its saved state.
 fn remove(entry: &Place, saved: SavedState) -> io::Result<()> {
     let Some(stat) = unless_vanished(entry.stat())? else { return Ok(()) };
     check_saved(&stat, saved)?;
@@ -120,11 +136,13 @@ fn remove(entry: &Place, saved: SavedState) -> io::Result<()> {
     let result =
         if saved == SavedState::Folder { entry.remove_folder() } else { entry.remove_file() };
     match result {
+        // The folder still has files that must stay, such as excluded ones.
         Err(error) if error.kind() == ErrorKind::DirectoryNotEmpty => Ok(()),
         result => result,
     }
 }
 
+/// Opens a file to overwrite parts of it; `None` if the file has to be replaced instead.
 fn open_to_patch(entry: &Place, saved: SavedState) -> io::Result<Option<File>> {
     use ErrorKind::{ExecutableFileBusy, PermissionDenied};
 
@@ -135,6 +153,8 @@ fn open_to_patch(entry: &Place, saved: SavedState) -> io::Result<Option<File>> {
         }
         result => result?,
     };
+
+    // The file may have been replaced between the first check and the opening.
     let stat = stat_of(&file)?;
     check_saved(&stat, saved)?;
 
@@ -142,12 +162,16 @@ fn open_to_patch(entry: &Place, saved: SavedState) -> io::Result<Option<File>> {
     if stat.has_hard_links() {
         return Ok(None);
     }
+
+    // The new content must not run with the privileges of the old program.
     if stat.mode & Attributes::SET_ID_BITS != 0 {
         file.set_permissions(Permissions::from_mode(stat.mode & !Attributes::SET_ID_BITS))?;
     }
+
     Ok(Some(file))
 }
 
+/// Fails if an entry has changed since it was saved, because that change would be lost.
 fn check_saved(stat: &Stat, saved: SavedState) -> io::Result<()> {
     let state = match stat.kind {
         StatKind::Folder => Some(SavedState::Folder),
@@ -155,6 +179,7 @@ fn check_saved(stat: &Stat, saved: SavedState) -> io::Result<()> {
         StatKind::File => Some(SavedState::File { size: stat.size, modified: Some(stat.modified) }),
         StatKind::Special => None,
     };
+
     if state == Some(saved) {
         Ok(())
     } else {
@@ -162,7 +187,8 @@ fn check_saved(stat: &Stat, saved: SavedState) -> io::Result<()> {
     }
 }
 
-/// Renames an entry that is in the way of a new one. No snapshot has it, or it would be gone by now.
+/// Renames an entry that is in the way of a new one. Saved entries have been removed by now, so no
+/// snapshot has this entry, and it must not be deleted.
 fn make_way(entry: &Place) -> io::Result<()> {
     if unless_vanished(entry.stat())?.is_none() {
         return Ok(());
@@ -175,13 +201,17 @@ fn make_way(entry: &Place) -> io::Result<()> {
             return entry.rename(&aside);
         }
     }
+
     Err(ErrorKind::AlreadyExists.into())
 }
 
+/// Sets the attributes of an entry, which is opened with `flags`. A link only gets its owner.
 fn set_attributes(entry: &Place, attributes: &Attributes, flags: OFlags) -> io::Result<()> {
     if entry.stat()?.kind == StatKind::Link {
-        let result = attributes.owner.map_or(Ok(()), |owner| disk::change_owner(entry, owner));
-        return if_supported(result);
+        if let Some(owner) = attributes.owner {
+            if_supported(disk::change_owner(entry, owner))?;
+        }
+        return Ok(());
     }
 
     let file = open_name(&*entry.parent, &entry.name, flags)?;
@@ -190,17 +220,25 @@ fn set_attributes(entry: &Place, attributes: &Attributes, flags: OFlags) -> io::
         return Err(io::Error::other("another program is changing it"));
     }
 
+    // The owner comes first, because changing it clears the setuid and setgid bits.
     let present_owner = stat.inode.map(|inode| inode.owner);
-    if let Some(owner) = attributes.owner.filter(|owner| Some(*owner) != present_owner) {
+    if let Some(owner) = attributes.owner
+        && Some(owner) != present_owner
+    {
         if_supported(fchown(&file, Some(owner.user), Some(owner.group)))?;
     }
-    set_extended(&file, &disk::extended_attributes(&entry.pinned_path())?, &attributes.extended)?;
+
+    let present_extended = disk::extended_attributes(&entry.pinned_path())?;
+    set_extended(&file, &present_extended, &attributes.extended)?;
     if_supported(file.set_permissions(Permissions::from_mode(attributes.mode & 0o7777)))?;
 
-    let time = attributes.modified.and_then(|time| u64::try_from(time).ok());
-    time.map_or(Ok(()), |time| {
-        if_supported(file.set_modified(UNIX_EPOCH + Duration::from_nanos(time)))
-    })
+    if let Some(modified) = attributes.modified
+        && let Ok(nanos) = u64::try_from(modified)
+    {
+        if_supported(file.set_modified(UNIX_EPOCH + Duration::from_nanos(nanos)))?;
+    }
+
+    Ok(())
 }
 
 /// Sets the extended attributes, except those that confer privileges, such as file capabilities.
@@ -209,27 +247,40 @@ fn set_extended(
     present: &[(Bytes, Bytes)],
     desired: &[(Bytes, Bytes)],
 ) -> io::Result<()> {
-    let is_plain = |(name, _): &&(Bytes, Bytes)| {
-        !name.0.starts_with(b"security.") && !name.0.starts_with(b"trusted.")
-    };
-
-    // Any `chown` clears the capabilities, without the right that their removal needs.
-    let is_capability = |(name, _): &(Bytes, Bytes)| name.0 == Attributes::CAPABILITY;
-    if present.iter().any(is_capability) && !desired.iter().any(is_capability) {
+    // Removing capabilities needs a special right, but any `chown` clears them too.
+    if has_capabilities(present) && !has_capabilities(desired) {
         fchown(file, None, None)?;
     }
 
-    for (name, _) in present.iter().filter(is_plain).filter(|pair| !desired.contains(pair)) {
-        if_supported(rustix::fs::fremovexattr(file, &*name.0).map_err(io::Error::from))?;
+    for attribute in present {
+        let (Bytes(name), _) = attribute;
+        if !is_privileged(name) && !desired.contains(attribute) {
+            let result = rustix::fs::fremovexattr(file, name.as_slice());
+            if_supported(result.map_err(io::Error::from))?;
+        }
     }
-    for (name, value) in desired.iter().filter(is_plain).filter(|pair| !present.contains(pair)) {
-        let result = rustix::fs::fsetxattr(file, &*name.0, &value.0, XattrFlags::empty());
-        if_supported(result.map_err(io::Error::from))?;
+
+    for attribute in desired {
+        let (Bytes(name), Bytes(value)) = attribute;
+        if !is_privileged(name) && !present.contains(attribute) {
+            let result = rustix::fs::fsetxattr(file, name.as_slice(), value, XattrFlags::empty());
+            if_supported(result.map_err(io::Error::from))?;
+        }
     }
+
     Ok(())
 }
 
-/// Ignores the refusal of an attribute that a file system such as exFAT, or a user namespace, lacks.
+fn has_capabilities(attributes: &[(Bytes, Bytes)]) -> bool {
+    attributes.iter().any(|(name, _)| name.0 == Attributes::CAPABILITY)
+}
+
+fn is_privileged(attribute_name: &[u8]) -> bool {
+    attribute_name.starts_with(b"security.") || attribute_name.starts_with(b"trusted.")
+}
+
+/// Ignores the error for an attribute that the file system (such as exFAT) or the user namespace
+/// does not support.
 fn if_supported(result: io::Result<()>) -> io::Result<()> {
     use ErrorKind::{InvalidInput, PermissionDenied, Unsupported};
 

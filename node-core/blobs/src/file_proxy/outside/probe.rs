@@ -1,4 +1,8 @@
 //! Resolves and measures paths below an open root folder.
+//!
+//! A probe tells the node what is at a path of the computer: its real location, its owner, its disk
+//! and its size. Only this step follows links. Later operations use the resolved path, and refuse
+//! any link in it (O6).
 
 use std::{
     fs::File,
@@ -27,37 +31,61 @@ const MAX_LINKS: usize = 40;
 pub(super) fn probe(root: &File, path: &Path, max_files: u64) -> io::Result<PathProbe> {
     let mut links = Vec::new();
     let path = resolve(root, path, &mut links)?;
-    // Opening a folder mounts its disk, if the system does that on demand.
-    let nearest =
-        path.ancestors().find_map(|path| unless_vanished(descend(root, path)).transpose());
-    let nearest = nearest.ok_or(ErrorKind::NotFound)??;
+    let nearest = open_nearest_folder(root, &path)?;
     let stat = unless_vanished(entry_below(root, &path).and_then(|entry| entry.stat()))?;
     let volume = rustix::fs::fstatvfs(&nearest)?;
+
+    let folder_owner = nearest.metadata()?.uid();
+    let owner = match stat.and_then(|stat| stat.inode) {
+        Some(inode) => inode.owner.user,
+        None => folder_owner,
+    };
 
     let mut probe = PathProbe {
         path,
         links,
-        owner: stat.and_then(|it| it.inode).map_or(nearest.metadata()?.uid(), |it| it.owner.user),
+        owner,
         is_complete: true,
         file_system: volume.f_fsid,
         free_bytes: volume.f_bavail.saturating_mul(volume.f_frsize),
         id: stat.and_then(|stat| stat.id()),
         ..PathProbe::default()
     };
+
     let Some(stat) = stat else { return Ok(probe) };
     match stat.kind {
-        StatKind::File => (probe.kind, probe.size, probe.files) = (PathKind::File, stat.size, 1),
+        StatKind::File => {
+            probe.kind = PathKind::File;
+            probe.size = stat.size;
+            probe.files = 1;
+        }
         StatKind::Link | StatKind::Special => probe.kind = PathKind::Special,
         StatKind::Folder => {
             probe.kind = PathKind::Folder;
             count(&FolderHandle::from_file(nearest, &probe.path), max_files, &mut probe)?;
         }
     }
+
     Ok(probe)
 }
 
-/// Returns an absolute path without links, which may not exist, and adds the links to `links`. The
-/// system would resolve absolute links in the container of the proxy.
+/// Opens `path` if it is a folder, or else the nearest existing folder above it. This also mounts
+/// the disk, if the system does that on demand.
+fn open_nearest_folder(root: &File, path: &Path) -> io::Result<File> {
+    for ancestor in path.ancestors() {
+        if let Some(folder) = unless_vanished(descend(root, ancestor))? {
+            return Ok(folder);
+        }
+    }
+
+    Err(ErrorKind::NotFound.into())
+}
+
+/// Resolves all links in an absolute path, which need not exist, and adds each link with its owner
+/// to `links`.
+///
+/// This is done by hand, because the system would resolve absolute links inside the proxy's
+/// container.
 fn resolve(root: &File, path: &Path, links: &mut Vec<(PathBuf, u32)>) -> io::Result<PathBuf> {
     if !path.is_absolute() {
         return Err(io::Error::other(format!("{} is no absolute path", path.display())));
@@ -78,25 +106,35 @@ fn resolve(root: &File, path: &Path, links: &mut Vec<(PathBuf, u32)>) -> io::Res
                 && let Some(stat) = unless_vanished(entry.stat())?
                 && stat.kind == StatKind::Link
             {
-                links.extend(stat.inode.map(|inode| (next, inode.owner.user)));
+                if let Some(inode) = stat.inode {
+                    links.push((next, inode.owner.user));
+                }
+
+                // Starts over with the link replaced by its target, which may contain more links.
                 pending = resolved.join(entry.read_link()?).join(parts.as_path());
                 continue 'links;
             }
             resolved = next;
         }
+
         return Ok(resolved);
     }
+
     Err(Errno::LOOP.into())
 }
 
-/// Adds the entries of a folder on its own device to `probe`.
+/// Adds the number and size of the entries below `folder` to `probe`, without entering other
+/// devices.
 fn count(folder: &FolderHandle, max_files: u64, probe: &mut PathProbe) -> io::Result<()> {
     let device = probe.id.map(|id| id.device);
     let mut pending = vec![TreePath::default()];
+
     while probe.files < max_files
         && let Some(next) = pending.pop()
     {
-        for (path, stat) in unless_vanished(walk::list_folder(folder, &next))?.unwrap_or_default() {
+        let Some(entries) = unless_vanished(walk::list_folder(folder, &next))? else { continue };
+
+        for (path, stat) in entries {
             probe.files += 1;
             if stat.kind == StatKind::File {
                 probe.size = probe.size.saturating_add(stat.size);
@@ -105,6 +143,7 @@ fn count(folder: &FolderHandle, max_files: u64, probe: &mut PathProbe) -> io::Re
             }
         }
     }
+
     probe.is_complete = pending.is_empty();
     Ok(())
 }
