@@ -1,4 +1,9 @@
-//! The [`Host`]: interface of the agent runtime for the driver and for callers.
+//! The [`Host`], which runs the agents of one node.
+//!
+//! The node's event loop, the *driver*, tells the host which agents to start and stop, and learns
+//! the results from [`HostEvent`]s. One run of an agent is an *instance*, identified by the agent's
+//! name and an epoch. Each instance has a task that follows it from its start to its exit. This
+//! file has that life cycle and the delivery of calls; the submodules add the other methods.
 
 mod data;
 mod exec;
@@ -50,7 +55,6 @@ use crate::{
         instance::{Instance, MailboxSlot},
         launch,
         lifecycle::{TerminateOrder, ended_by},
-        local_port::LocalPort,
         mailbox::{Mailbox, PendingAnswer},
         mcp::{self, McpServer},
         program, resources,
@@ -81,6 +85,7 @@ impl Host {
         let (events, receiver) = mpsc::channel(EVENT_CAPACITY);
         let container_networks = watch::Sender::new(ContainerNetworks::new());
         let tasks = TaskSet::default();
+
         let inner = HostInner {
             logs: AgentLogStore::new(config.node, config.wall, config.log_dir.clone()),
             events,
@@ -92,6 +97,7 @@ impl Host {
             tasks,
             container_networks,
         };
+
         (Self { inner: Arc::new(inner), table: Arc::default() }, receiver)
     }
 
@@ -126,7 +132,7 @@ impl Host {
         self.inner.node
     }
 
-    /// Returns the bridge networks on whose gateway addresses the node must listen for its containers.
+    /// Returns the bridge networks on whose gateways the node must listen for its containers.
     ///
     /// There is none before the first container starts, and if containers reach the node
     /// through loopback.
@@ -135,7 +141,7 @@ impl Host {
         self.inner.container_networks.subscribe()
     }
 
-    /// Keeps `ports` equal to the TCP ports that the containers of this computer need; never returns.
+    /// Keeps `ports` equal to the TCP ports that this computer's containers need. Never returns.
     pub async fn follow_container_ports(
         &self,
         ports: &watch::Sender<Option<std::collections::BTreeSet<u16>>>,
@@ -161,14 +167,14 @@ impl Host {
             let error = "Covey is stopping".to_owned();
             return self.report_failed_start(&spec, epoch, ExitReason::NotStarted { error });
         }
+
         let (instance, orders) = Instance::new(&spec, epoch, token);
         let agent = Arc::new(RunningAgent::new(instance, &spec, &self.inner.programs.agent_api));
+
         match self.table.add(Arc::clone(&agent)) {
             Ok(()) => {
-                self.inner.tasks.spawn_critical(
-                    "agent instance",
-                    self.clone().run_instance(agent, spec, orders),
-                );
+                let run = self.clone().run_instance(agent, spec, orders);
+                self.inner.tasks.spawn_critical("agent instance", run);
             }
             Err(latest_epoch) if latest_epoch == epoch => {
                 tracing::warn!(
@@ -191,10 +197,10 @@ impl Host {
     /// not here.
     pub fn stop_agent(&self, name: &Name, epoch: Epoch, grace: Duration) {
         let InstanceLookup::Found(agent) = self.table.find(name, epoch) else { return };
+
         if agent.instance.handoff.is_some() {
-            self.inner
-                .tasks
-                .spawn_critical("hand-off", handoff::stop(Arc::clone(&self.inner), agent, grace));
+            let export_and_stop = handoff::stop(Arc::clone(&self.inner), agent, grace);
+            self.inner.tasks.spawn_critical("hand-off", export_and_stop);
         } else {
             agent.instance.stop(grace);
         }
@@ -231,9 +237,8 @@ impl Host {
     /// it ends.
     pub fn suspend_agent(&self, name: &Name, epoch: Epoch) {
         if let Some(agent) = self.stateful_agent(name, epoch) {
-            self.inner
-                .tasks
-                .spawn_critical("hand-off", handoff::suspend(Arc::clone(&self.inner), agent));
+            let suspend = handoff::suspend(Arc::clone(&self.inner), agent);
+            self.inner.tasks.spawn_critical("hand-off", suspend);
         }
     }
 
@@ -246,12 +251,19 @@ impl Host {
         }
     }
 
+    /// Returns an instance if it is here and has a state that can be handed off to another node.
     fn stateful_agent(&self, name: &Name, epoch: Epoch) -> Option<Arc<RunningAgent>> {
         match self.table.find(name, epoch) {
-            InstanceLookup::Found(agent) => {
-                Some(agent).filter(|agent| agent.instance.handoff.is_some())
-            }
-            InstanceLookup::OtherEpoch | InstanceLookup::Missing => None,
+            InstanceLookup::Found(agent) if agent.instance.handoff.is_some() => Some(agent),
+            _ => None,
+        }
+    }
+
+    /// Returns an instance if it is here and is not stopping.
+    fn active_agent(&self, name: &Name, epoch: Epoch) -> Option<Arc<RunningAgent>> {
+        match self.table.find(name, epoch) {
+            InstanceLookup::Found(agent) if !agent.instance.is_stopping() => Some(agent),
+            _ => None,
         }
     }
 
@@ -261,17 +273,25 @@ impl Host {
     /// [`HostEvent`]s are still emitted; the caller need not receive them meanwhile.
     pub async fn stop_all(&self, deadline: Instant) {
         self.inner.closed.store(true, Ordering::Release);
+
+        // The grace period leaves enough time to kill a program before the deadline.
         let grace = deadline.saturating_duration_since(Instant::now()).saturating_sub(KILL_TIMEOUT);
         for agent in self.table.all() {
             agent.instance.detach();
             agent.instance.stop(grace);
         }
-        if timeout_at(deadline, self.wait_until_empty()).await.is_err() {
-            self.table.all().iter().for_each(|agent| agent.instance.kill(ExitReason::Stopped));
-            let kill_deadline = Instant::now() + KILL_TIMEOUT;
-            if timeout_at(kill_deadline, self.wait_until_empty()).await.is_err() {
-                tracing::warn!("agents were still running when the host stopped");
-            }
+        if timeout_at(deadline, self.wait_until_empty()).await.is_ok() {
+            return;
+        }
+
+        tracing::info!("killing the agents that have not stopped in time");
+        for agent in self.table.all() {
+            agent.instance.kill(ExitReason::Stopped);
+        }
+
+        let kill_deadline = Instant::now() + KILL_TIMEOUT;
+        if timeout_at(kill_deadline, self.wait_until_empty()).await.is_err() {
+            tracing::warn!("agents were still running when the host stopped");
         }
     }
 
@@ -291,6 +311,7 @@ impl Host {
             InstanceLookup::OtherEpoch => return Err(LocalCallError::StaleEpoch),
             InstanceLookup::Missing => return Err(LocalCallError::Unknown),
         };
+
         let size = call.params.len();
         if size > LocalCall::MAX_SIZE {
             return Err(LocalCallError::TooBig { size, max: LocalCall::MAX_SIZE });
@@ -298,11 +319,15 @@ impl Host {
         if size > 0 && serde_json::from_slice::<&RawValue>(&call.params).is_err() {
             return Err(LocalCallError::NotJson);
         }
+
         if let Some(folder) = &agent.folder {
             folder.mark_served();
         }
+
         let start_time = Instant::now();
-        let metered_method = call.expects_response.then(|| Arc::clone(&call.method));
+        let metered_method =
+            if call.expects_response { Some(Arc::clone(&call.method)) } else { None };
+
         // An agent with hand-offs may be suspended between the admission and the delivery. The call
         // then waits for admission again.
         let delivery = loop {
@@ -315,12 +340,14 @@ impl Host {
                 break delivery;
             }
         };
+
         let result = match delivery {
             DeliveryState::Done(result) => result,
             DeliveryState::Sleeping(slot) if call.expects_response => {
                 builtin::sleep(&agent.instance, slot, &call).await
             }
             DeliveryState::Sleeping(None) => Err(LocalCallError::Busy),
+            // The caller expects no response, so the sleep continues in the background.
             DeliveryState::Sleeping(slot) => {
                 let instance = Arc::clone(&agent.instance);
                 self.inner.tasks.spawn(async move {
@@ -334,21 +361,19 @@ impl Host {
             // Boxed, because this future is large and would otherwise enlarge the future of every
             // call.
             DeliveryState::Tool(server) => {
-                Box::pin(mcp::call_tool(
-                    &server,
-                    &agent.instance,
-                    &self.inner.programs.agent_api,
-                    &call,
-                ))
-                .await
+                let node_api = &self.inner.programs.agent_api;
+                Box::pin(mcp::call_tool(&server, &agent.instance, node_api, &call)).await
             }
         };
+
         if let Some(method) = metered_method {
             agent.instance.meter.count(&method, start_time.elapsed(), &result);
         }
+        // An error that the agent itself returned is an answer too.
         if matches!(result, Ok(_) | Err(LocalCallError::Agent { .. })) {
             self.table.count(name);
         }
+
         result
     }
 
@@ -378,21 +403,24 @@ impl Host {
     /// specification; `None` if this node does not run the instance.
     #[must_use]
     pub fn ports(&self, name: &Name, epoch: Epoch) -> Option<Vec<(u16, PortProtocol)>> {
-        let InstanceLookup::Found(agent) = self.table.find(name, epoch) else { return None };
-        if agent.instance.is_stopping() {
-            return None;
-        }
-        let number = |port: &LocalPort| (port.number, port.protocol);
-        Some(match &agent.runtime {
-            InstanceRuntime::Builtin(_) => Vec::new(),
-            InstanceRuntime::Endpoint(EndpointServer::Port(port)) => vec![number(port)],
-            InstanceRuntime::Endpoint(EndpointServer::Api(_) | EndpointServer::Mcp(_)) => {
+        let agent = self.active_agent(name, epoch)?;
+
+        let ports = match &agent.runtime {
+            InstanceRuntime::Builtin(_)
+            | InstanceRuntime::Endpoint(EndpointServer::Api(_) | EndpointServer::Mcp(_)) => {
                 Vec::new()
             }
-            InstanceRuntime::Process(_) => {
-                agent.instance.ports().iter().map(|port| number(&port.local)).collect()
+            InstanceRuntime::Endpoint(EndpointServer::Port(port)) => {
+                vec![(port.number, port.protocol)]
             }
-        })
+            InstanceRuntime::Process(_) => agent
+                .instance
+                .ports()
+                .iter()
+                .map(|port| (port.local.number, port.local.protocol))
+                .collect(),
+        };
+        Some(ports)
     }
 
     /// Connects a client to the MCP server of an agent; `None` if this node does not run the
@@ -402,12 +430,9 @@ impl Host {
     /// then send one request.
     #[must_use]
     pub fn connect_mcp(&self, name: &Name, epoch: Epoch) -> Option<DuplexStream> {
-        let InstanceLookup::Found(agent) = self.table.find(name, epoch) else { return None };
-        if agent.instance.is_stopping() {
-            return None;
-        }
-
+        let agent = self.active_agent(name, epoch)?;
         let server = Arc::clone(agent.mcp.as_ref()?);
+
         let (client_end, server_end) = tokio::io::duplex(PIPE_LEN);
         let node = Arc::clone(&self.inner.programs.agent_api);
         self.inner.tasks.spawn(mcp::serve(server, Arc::clone(&agent.instance), node, server_end));
@@ -420,40 +445,27 @@ impl Host {
     /// The client may send one request, to which the host adds the API key.
     #[must_use]
     pub fn connect_api(&self, name: &Name, epoch: Epoch) -> Option<DuplexStream> {
-        match self.table.find(name, epoch) {
-            InstanceLookup::Found(agent) if !agent.instance.is_stopping() => {
-                let api = Arc::clone(agent.api()?);
-                let (client_end, server_end) = tokio::io::duplex(PIPE_LEN);
-                self.inner.tasks.spawn(async move { api.serve(server_end).await });
-                Some(client_end)
-            }
-            InstanceLookup::Found(_) | InstanceLookup::OtherEpoch | InstanceLookup::Missing => None,
-        }
+        let agent = self.active_agent(name, epoch)?;
+        let api = Arc::clone(agent.api()?);
+
+        let (client_end, server_end) = tokio::io::duplex(PIPE_LEN);
+        self.inner.tasks.spawn(async move { api.serve(server_end).await });
+        Some(client_end)
     }
 
     /// Returns the latest list of models of an API at a URL, as the API sent it; see
     /// [`Self::connect_api`].
     #[must_use]
     pub fn models_of_api(&self, name: &Name, epoch: Epoch) -> Option<Bytes> {
-        match self.table.find(name, epoch) {
-            InstanceLookup::Found(agent) if !agent.instance.is_stopping() => {
-                agent.api().map(|api| api.models())
-            }
-            InstanceLookup::Found(_) | InstanceLookup::OtherEpoch | InstanceLookup::Missing => None,
-        }
+        let agent = self.active_agent(name, epoch)?;
+        agent.api().map(|api| api.models())
     }
 
     /// Returns `true` for an API at a URL of this computer.
     #[must_use]
     pub fn is_api_on_loopback(&self, name: &Name, epoch: Epoch) -> bool {
-        match self.table.find(name, epoch) {
-            InstanceLookup::Found(agent) if !agent.instance.is_stopping() => {
-                agent.api().is_some_and(|api| api.is_on_loopback())
-            }
-            InstanceLookup::Found(_) | InstanceLookup::OtherEpoch | InstanceLookup::Missing => {
-                false
-            }
-        }
+        let Some(agent) = self.active_agent(name, epoch) else { return false };
+        agent.api().is_some_and(|api| api.is_on_loopback())
     }
 
     /// Returns the logs of the agents here, also of those that ended.
@@ -487,6 +499,7 @@ impl Host {
             .filter(|agent| !agent.instance.is_stopping() && is_selected(&agent.instance))
             .map(|agent| agent.instance.identity())
             .collect();
+
         agents.sort_by(|a, b| a.name.cmp(&b.name));
         agents
     }
@@ -506,10 +519,13 @@ impl Host {
     ) {
         let name = agent.instance.name.clone();
         let epoch = agent.instance.epoch;
-        let handoff_task = agent.instance.handoff.is_some().then(|| {
+        let handoff_task = if agent.instance.handoff.is_some() {
             let handoff = handoff::run_handoff(Arc::clone(&self.inner), Arc::clone(&agent));
-            Task::spawn(self.inner.tasks.critical("hand-off", handoff))
-        });
+            Some(Task::spawn(self.inner.tasks.critical("hand-off", handoff)))
+        } else {
+            None
+        };
+
         let mut start_event = StartedEvents::new(&self.inner.events, &name, epoch);
         let exit = match &agent.runtime {
             InstanceRuntime::Builtin(builtin) => {
@@ -519,11 +535,13 @@ impl Host {
                 AgentExit { reason, tail: Vec::new(), handling }
             }
             InstanceRuntime::Process(mailbox) => {
+                // Another instance may still hold the ports. An order to stop ends the wait.
                 let early_exit = tokio::select! {
                     biased;
                     () = self.table.ports_released(&spec.ports) => None,
                     order = orders.recv() => Some(ended_by(order)),
                 };
+
                 let log = self.inner.logs.open(&name);
                 let context = resources::RunContext {
                     instance: &agent.instance,
@@ -532,6 +550,7 @@ impl Host {
                     log: &log,
                     secrets: &[],
                 };
+
                 let on_started = || start_event.emit_if_ready(&agent.instance);
                 let (reason, handling) = match early_exit {
                     Some(reason) => (reason, mailbox.fail_pending_calls()),
@@ -551,14 +570,18 @@ impl Host {
             }
         };
         drop(spec);
+
         self.inner.exits.record(&name, &exit.reason);
         agent.instance.end();
         self.table.remove(&name, epoch);
         self.inner.ended.notify_waiters();
+
+        // Both tasks may still emit events, which must reach the driver before `Exited`.
         if let Some(handoff_task) = handoff_task {
             let _runtime_gone = handoff_task.await;
         }
         start_event.finish().await;
+
         let _driver_gone = self.inner.events.send(HostEvent::Exited { name, epoch, exit }).await;
     }
 
@@ -570,11 +593,14 @@ impl Host {
         self.inner.tasks.spawn(async move { host.emit(event).await });
     }
 
+    /// Waits until all instances have ended.
     async fn wait_until_empty(&self) {
         loop {
+            // Subscribing before the check ensures that an exit in between is not missed.
             let ended = self.inner.ended.notified();
             tokio::pin!(ended);
             ended.as_mut().enable();
+
             if self.table.all().is_empty() {
                 return;
             }
@@ -596,16 +622,16 @@ enum DeliveryState {
     Tool(Arc<McpServer>),
 }
 
+/// Hands a call to the runtime of an agent, without waiting for the response.
 fn deliver(agent: &RunningAgent, call: &LocalCall) -> DeliveryState {
-    if agent.instance.accepts_no_messages
-        && call.expects_response
-        && let Some(server) = &agent.mcp
-    {
-        return DeliveryState::Tool(Arc::clone(server));
-    }
     if agent.instance.accepts_no_messages {
-        return refuse_message();
+        // An MCP server accepts no messages, but its tools can be called.
+        return match &agent.mcp {
+            Some(server) if call.expects_response => DeliveryState::Tool(Arc::clone(server)),
+            _ => refuse_message(),
+        };
     }
+
     match &agent.runtime {
         InstanceRuntime::Endpoint(_) => refuse_message(),
         InstanceRuntime::Builtin(builtin) => match builtin.handle(&call.method, &call.params) {
@@ -632,7 +658,9 @@ fn refuse_message() -> DeliveryState {
 /// of this instance.
 struct StartedEvents<'a> {
     events: &'a mpsc::Sender<HostEvent>,
+    /// The event, until it is emitted.
     event: Option<HostEvent>,
+    /// Task that waits for room in the queue, if the queue was full.
     sending: Option<Task>,
 }
 
@@ -653,6 +681,7 @@ impl<'a> StartedEvents<'a> {
 
     fn emit(&mut self) {
         let Some(event) = self.event.take() else { return };
+
         if let Err(mpsc::error::TrySendError::Full(event)) = self.events.try_send(event) {
             let events = self.events.clone();
             let send_event = async move {

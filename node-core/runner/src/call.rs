@@ -1,4 +1,9 @@
 //! Calls to agents on this node, and their errors.
+//!
+//! A [`LocalCall`] is the last step of a request, after the node has found that the agent runs
+//! here. It waits in the agent's *mailbox*, a bounded queue, until the agent begins it. Each
+//! [`LocalCallError`] states whether the call may have been executed, so that the caller can decide
+//! whether a retry is safe.
 
 use std::sync::Arc;
 
@@ -117,7 +122,10 @@ impl LocalCallError {
 
     /// Size of the agent's error in bytes; zero for errors of the node.
     pub(super) fn size(&self) -> usize {
-        if let Self::Agent { message, data, .. } = self { message.len() + data.len() } else { 0 }
+        match self {
+            Self::Agent { message, data, .. } => message.len() + data.len(),
+            _ => 0,
+        }
     }
 
     /// Creates an error of the agent without additional data.

@@ -1,4 +1,7 @@
 //! Readable errors for TLS certificates of servers that fail verification.
+//!
+//! The HTTP client buries the reason for a refused certificate under several layers of errors. This
+//! module digs it out, and turns it into a message that tells a person what to do.
 
 use std::{error::Error, io, iter};
 
@@ -35,21 +38,15 @@ impl CertificateError {
 
         let tls_error = causes(error).find_map(|cause| cause.downcast_ref::<rustls::Error>())?;
         let rustls::Error::InvalidCertificate(cause) = tls_error else { return None };
-        let is_expired = matches!(
-            cause,
+
+        Some(match cause {
             Cause::Expired
-                | Cause::ExpiredContext { .. }
-                | Cause::NotValidYet
-                | Cause::NotValidYetContext { .. }
-        );
-        Some(if is_expired {
-            Self::Expired
-        } else if matches!(cause, Cause::UnknownIssuer) {
-            Self::UnknownAuthority
-        } else if matches!(cause, Cause::NotValidForName | Cause::NotValidForNameContext { .. }) {
-            Self::WrongName
-        } else {
-            Self::Invalid(cause.to_string())
+            | Cause::ExpiredContext { .. }
+            | Cause::NotValidYet
+            | Cause::NotValidYetContext { .. } => Self::Expired,
+            Cause::UnknownIssuer => Self::UnknownAuthority,
+            Cause::NotValidForName | Cause::NotValidForNameContext { .. } => Self::WrongName,
+            _ => Self::Invalid(cause.to_string()),
         })
     }
 }

@@ -1,4 +1,4 @@
-//! Configuration of a host.
+//! Configuration of the [`Host`](crate::Host), the part of a node that runs agents.
 
 use std::{
     path::{Path, PathBuf},
@@ -23,6 +23,7 @@ pub struct HostConfig {
     pub data_dir: PathBuf,
     /// Store of the snapshots of data folders.
     pub content: ContentStore,
+    /// Helper executable that starts programs, and kills them if the node dies.
     pub guard: GuardProgram,
     /// Id of this node, which is passed to agents.
     pub node: NodeId,

@@ -1,11 +1,14 @@
 //! Networks in which containers reach their node.
+//!
+//! A container on a bridge network cannot reach the machine's loopback address, so the node also
+//! listens on the gateway address of each bridge.
 
 use std::{
     collections::BTreeMap,
     net::{IpAddr, Ipv4Addr},
 };
 
-/// Bridges by their name in the engine: its default network, and those of projects.
+/// Bridges by their name in the engine: the default network, and the networks of stacks.
 pub type ContainerNetworks = BTreeMap<String, ContainerNetwork>;
 
 /// Bridge between this machine and its containers.
@@ -25,6 +28,8 @@ impl ContainerNetwork {
     #[must_use]
     pub fn is_container(&self, address: IpAddr) -> bool {
         let IpAddr::V4(address) = address else { return false };
+
+        // The address must be in the gateway's subnet, but must not be the gateway itself.
         let difference = address.to_bits() ^ self.gateway.to_bits();
         difference != 0 && difference.leading_zeros() >= self.prefix
     }

@@ -1,8 +1,9 @@
 //! Limit on the CPU time of a program, by a transient scope of systemd (`systemd.scope(5)`).
 //!
-//! The [guard](crate::process_guard) moves itself into the scope before it executes the program, so no child
-//! of the program starts outside. `systemd-run` would not do: it closes the descriptor by which the
-//! guard is executed, and needs variables that the program must not inherit.
+//! The [guard](crate::process_guard), a helper process, moves itself into the scope before it
+//! executes the program, so no child of the program starts outside. `systemd-run` would not do: it
+//! closes the descriptor by which the guard is executed, and needs variables that the program must
+//! not inherit.
 
 use std::{
     fs, io,
@@ -25,6 +26,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(5);
 
 /// Checks that this computer can limit the CPU time of programs. The error states the remedy.
 pub(crate) fn check_support() -> Result<(), String> {
+    // Root uses the system's instance of systemd. Any other user has an instance of their own.
     let user = getuid().as_raw();
     let (bus, group) = if user == 0 {
         ("/run/dbus/system_bus_socket".to_owned(), CGROUP_ROOT.to_owned())
@@ -32,12 +34,15 @@ pub(crate) fn check_support() -> Result<(), String> {
         let group = format!("{CGROUP_ROOT}/user.slice/user-{user}.slice/user@{user}.service");
         (format!("/run/user/{user}/bus"), group)
     };
+
     let has_systemd =
         ["/run/systemd/system", BUSCTL, bus.as_str()].iter().all(|path| Path::new(path).exists());
     let controllers = fs::read_to_string(format!("{group}/cgroup.controllers")).unwrap_or_default();
-    if has_systemd && controllers.split_whitespace().any(|name| name == "cpu") {
+    let has_cpu_controller = controllers.split_whitespace().any(|name| name == "cpu");
+    if has_systemd && has_cpu_controller {
         return Ok(());
     }
+
     Err("this computer cannot limit the CPU time of programs, which needs systemd 252 or later with \
          a session for the user of Covey: remove the limit, or use a container"
         .to_owned())
@@ -50,6 +55,7 @@ pub(crate) fn enter_scope(percent: u32) -> io::Result<()> {
     let id = process::id();
     // The uptime keeps the name unique if the process id is reused while an earlier scope remains.
     let unit = format!("covey-{id}-{}.scope", covey_os::clock::uptime().as_millis());
+
     let output = Command::new(BUSCTL)
         .env_clear()
         .env("XDG_RUNTIME_DIR", format!("/run/user/{user}"))
@@ -61,6 +67,8 @@ pub(crate) fn enter_scope(percent: u32) -> io::Result<()> {
         let reason = String::from_utf8_lossy(&output.stderr);
         return Err(io::Error::other(format!("systemd refuses the CPU limit: {}", reason.trim())));
     }
+
+    // The call only queues the start of the scope, so the limit may not apply yet.
     let deadline = Instant::now() + START_TIMEOUT;
     while !is_limited_by(&unit) {
         if Instant::now() > deadline {
@@ -68,6 +76,7 @@ pub(crate) fn enter_scope(percent: u32) -> io::Result<()> {
         }
         thread::sleep(CHECK_INTERVAL);
     }
+
     Ok(())
 }
 
@@ -84,10 +93,16 @@ fn scope_request(unit: &str, process: u32, percent: u32) -> String {
 
 /// Returns `true` if this process is in the control group of `unit`, and that group has a quota.
 fn is_limited_by(unit: &str) -> bool {
+    // The line that begins with `0::` names the group in the unified hierarchy.
     let groups = fs::read_to_string("/proc/self/cgroup").unwrap_or_default();
-    let group = groups.lines().find_map(|line| line.strip_prefix("0::"));
-    group
-        .filter(|group| group.ends_with(unit))
-        .and_then(|group| fs::read_to_string(format!("{CGROUP_ROOT}{group}/cpu.max")).ok())
-        .is_some_and(|quota| !quota.starts_with("max"))
+    let Some(group) = groups.lines().find_map(|line| line.strip_prefix("0::")) else {
+        return false;
+    };
+    if !group.ends_with(unit) {
+        return false;
+    }
+
+    // A quota of `max` means that there is no limit.
+    let quota = fs::read_to_string(format!("{CGROUP_ROOT}{group}/cpu.max"));
+    quota.is_ok_and(|quota| !quota.starts_with("max"))
 }

@@ -8,6 +8,7 @@ use tokio::sync::mpsc;
 pub struct ExecStreams {
     /// Input; closed once the command reads no more.
     pub input: mpsc::Sender<ExecInput>,
+    /// Output, whose last item says how the command ended.
     pub output: mpsc::Receiver<ExecOutput>,
 }
 

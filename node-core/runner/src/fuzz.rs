@@ -1,4 +1,4 @@
-//! Output of programs, of MCP servers and of `nvidia-smi` under fuzzing.
+//! Fuzz targets for the parsers that read the output of programs, MCP servers and `nvidia-smi`.
 
 use covey_simulator::fuzz::{Parser, consume, must, seeds_of};
 use futures::FutureExt as _;
@@ -27,6 +27,7 @@ pub const PARSERS: &[Parser] = &[
 /// Limit of a line in bytes; short, so that inputs exceed it.
 const MAX_LINE_LEN: usize = 256;
 
+/// Seed inputs for the output of a program.
 const OUTPUTS: &[&str] = &[
     r#"{"jsonrpc":"2.0","id":1,"result":{"a":1}}{"id":2.0,"error":{"code":-1,"message":"a"}}"#,
     r#"{"id":"a","method":"call","params":[1]}"#,
@@ -44,12 +45,15 @@ fn check_output(bytes: &[u8]) {
 
 /// Checks that the messages of a stream do not depend on the sizes of its packets.
 fn check_stream(bytes: &[u8]) {
-    let decode = |packet_len: usize| {
-        let mut decoder = ResponseMessages::default();
-        decoder.is_stream = true;
-        bytes.chunks(packet_len).flat_map(|packet| must(decoder.add(packet))).collect::<Vec<_>>()
-    };
-    assert_eq!(decode(1), decode(bytes.len() + 1));
+    assert_eq!(decode_stream(bytes, 1), decode_stream(bytes, bytes.len() + 1));
+}
+
+/// Returns the messages of an event stream that arrives in packets of `packet_len` bytes.
+fn decode_stream(bytes: &[u8], packet_len: usize) -> Vec<Vec<u8>> {
+    let mut decoder = ResponseMessages::default();
+    decoder.is_stream = true;
+
+    bytes.chunks(packet_len).flat_map(|packet| must(decoder.add(packet))).collect()
 }
 
 fn check_challenge(bytes: &[u8]) {

@@ -1,7 +1,7 @@
-//! HTTP client of a node: for hosted APIs, model and MCP servers, webhooks, and collectors of traces.
+//! HTTP client of a node: for hosted APIs, model and MCP servers, webhooks, and trace collectors.
 //!
 //! Certificates are verified against the authorities of the system, which `SSL_CERT_FILE` and
-//! `SSL_CERT_DIR` replace on Linux. Proxies are those of `HTTPS_PROXY`, `HTTP_PROXY`, `ALL_PROXY` and
+//! `SSL_CERT_DIR` replace on Linux. Proxies come from `HTTPS_PROXY`, `HTTP_PROXY`, `ALL_PROXY` and
 //! `NO_PROXY`. Both are read at the first request that needs them.
 //!
 //! - Redirects are not followed, so an API key reaches only the host that it is meant for.
@@ -19,7 +19,7 @@ use hyper::{
     HeaderMap, Method, Response, StatusCode,
     header::{AUTHORIZATION, HeaderName, HeaderValue},
 };
-use reqwest::{Body, Client, Url, redirect::Policy};
+use reqwest::{Body, Client, ClientBuilder, Url, redirect::Policy};
 use tokio::{sync::OnceCell, task::spawn_blocking, time::timeout};
 
 use crate::certificate::{CertificateError, causes};
@@ -65,8 +65,8 @@ enum Transport {
     Proxied,
 }
 
-/// Sends a request, and returns the response as soon as its head has arrived. Dropping the future or
-/// the response cancels the request.
+/// Sends a request, and returns the response as soon as its head has arrived. Dropping the future
+/// or the response cancels the request.
 ///
 /// # Errors
 ///
@@ -96,17 +96,19 @@ pub async fn post(
     let mut header_map = HeaderMap::new();
     for &(name, value) in headers {
         let name = HeaderName::try_from(name).map_err(|error| invalid_request(&error))?;
-        header_map
-            .append(name, HeaderValue::try_from(value).map_err(|error| invalid_request(&error))?);
+        let value = HeaderValue::try_from(value).map_err(|error| invalid_request(&error))?;
+        header_map.append(name, value);
     }
+
     let (head, body) = send(Method::POST, url, header_map, body.into()).await?.into_parts();
+
     // Drains the body, so that the connection can be reused. A failure only closes the connection;
     // the status stays valid.
-    drop(timeout(DRAIN_TIMEOUT, read(body, MAX_DRAIN_LEN)).await);
+    let _ = timeout(DRAIN_TIMEOUT, read(body, MAX_DRAIN_LEN)).await;
     Ok(head.status)
 }
 
-/// Sends a GET request, and returns status and body of the response, which has at most `limit` bytes.
+/// Sends a GET request, and returns the status and the body, which may have up to `limit` bytes.
 ///
 /// # Errors
 ///
@@ -122,8 +124,10 @@ pub async fn get(
 
 /// Reads a body of at most `limit` bytes.
 pub(crate) async fn read(body: Body, limit: usize) -> Result<Bytes, HttpClientError> {
-    let body = Limited::new(body, limit).collect().await;
-    Ok(body.map_err(|error| HttpClientError::Body(root_cause(&*error)))?.to_bytes())
+    match Limited::new(body, limit).collect().await {
+        Ok(collected) => Ok(collected.to_bytes()),
+        Err(error) => Err(HttpClientError::Body(root_cause(&*error))),
+    }
 }
 
 impl Transport {
@@ -133,15 +137,18 @@ impl Transport {
         let has_key = headers.contains_key(AUTHORIZATION)
             || headers.values().any(HeaderValue::is_sensitive)
             || url.password().is_some();
+
         if is_local && is_plain {
             Self::Loopback
-        } else if is_local || is_plain && has_key {
+        } else if is_local || (is_plain && has_key) {
+            // A proxy cannot reach this computer's loopback, and could read an unencrypted key.
             Self::Direct
         } else {
             Self::Proxied
         }
     }
 
+    /// Returns the shared client of this transport, which is built at its first use.
     async fn client(self) -> Result<&'static Client, HttpClientError> {
         static LOOPBACK: OnceCell<Client> = OnceCell::const_new();
         static DIRECT: OnceCell<Client> = OnceCell::const_new();
@@ -152,13 +159,17 @@ impl Transport {
             Self::Direct => &DIRECT,
             Self::Proxied => &PROXIED,
         };
+
         // Runs on a blocking thread, because building a client reads the system's root certificates
         // from the disk.
-        let build = || async move {
-            let result = spawn_blocking(move || self.build()).await;
-            result.map_err(|error| invalid_request(&error))?.map_err(HttpClientError::from)
-        };
-        client.get_or_try_init(build).await
+        client
+            .get_or_try_init(|| async move {
+                match spawn_blocking(move || self.build()).await {
+                    Ok(built) => built.map_err(HttpClientError::from),
+                    Err(error) => Err(invalid_request(&error)),
+                }
+            })
+            .await
     }
 
     #[expect(
@@ -167,36 +178,45 @@ impl Transport {
     )]
     fn build(self) -> reqwest::Result<Client> {
         // Fails only if a crypto provider is installed already, and that one works as well.
-        drop(rustls::crypto::ring::default_provider().install_default());
-        let builder = || {
-            let builder = Client::builder()
-                .user_agent(USER_AGENT)
-                .redirect(Policy::none())
-                .connect_timeout(CONNECT_TIMEOUT);
-            if self == Self::Proxied { builder } else { builder.no_proxy() }
-        };
+        let _ = rustls::crypto::ring::default_provider().install_default();
+
         match self {
-            Self::Loopback => builder().tls_certs_only([]).pool_max_idle_per_host(0).build(),
+            Self::Loopback => self.builder().tls_certs_only([]).pool_max_idle_per_host(0).build(),
             // A system without root certificates can still reach servers over plain HTTP.
-            Self::Direct | Self::Proxied => builder().build().or_else(|error| {
+            Self::Direct | Self::Proxied => self.builder().build().or_else(|error| {
                 tracing::warn!(error = root_cause(&error), "no certificate authority is trusted");
-                builder().tls_certs_only([]).build()
+                self.builder().tls_certs_only([]).build()
             }),
         }
+    }
+
+    /// Returns a builder with the common settings, and with the proxy rule of this transport.
+    fn builder(self) -> ClientBuilder {
+        let builder = Client::builder()
+            .user_agent(USER_AGENT)
+            .redirect(Policy::none())
+            .connect_timeout(CONNECT_TIMEOUT);
+
+        if self == Self::Proxied { builder } else { builder.no_proxy() }
     }
 }
 
 /// Returns `true` if the host of a URL is this computer (RFC 6761, section 6.3).
 #[must_use]
 pub fn is_loopback(host: &str) -> bool {
-    let address = host.trim_matches(['[', ']']).parse::<IpAddr>();
-    address.is_ok_and(|address| address.to_canonical().is_loopback())
-        || host.rsplit('.').next().is_some_and(|label| label.eq_ignore_ascii_case("localhost"))
+    // A URL puts an IPv6 address in brackets.
+    if let Ok(address) = host.trim_matches(['[', ']']).parse::<IpAddr>() {
+        return address.to_canonical().is_loopback();
+    }
+
+    let last_label = host.rsplit('.').next();
+    last_label.is_some_and(|label| label.eq_ignore_ascii_case("localhost"))
 }
 
 impl From<reqwest::Error> for HttpClientError {
     fn from(error: reqwest::Error) -> Self {
         let error = error.without_url();
+
         if let Some(certificate_error) = CertificateError::find(&error) {
             Self::Certificate(certificate_error)
         } else if error.is_builder() {

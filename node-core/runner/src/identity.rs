@@ -1,4 +1,8 @@
 //! Identities of running programs, and the access tokens that prove them.
+//!
+//! The program of an agent or a job gets a random token in its environment. When it calls the
+//! node's control interface, the node looks the token up to learn which program is asking. Tokens
+//! exist only in memory, and become invalid when their program ends.
 
 use std::{
     collections::BTreeSet,
@@ -29,6 +33,7 @@ pub struct JobIdentity {
     pub submitter: NodeId,
     /// Secrets that the program gets as environment variables; the output masks them.
     pub secrets: Vec<SecretName>,
+    /// Restriction of the job to its own and its declared folders; `None` if it is unconfined.
     pub confinement: Option<Confinement>,
     /// Numbers of the jobs that this job has submitted.
     children: Mutex<BTreeSet<u64>>,
@@ -60,7 +65,7 @@ impl JobIdentity {
         self.children.lock().contains(&job)
     }
 
-    /// Returns `true` once the token is void. A connection of the job may outlast the job.
+    /// Returns `true` once the job's token is invalid. A connection of the job may outlast the job.
     #[must_use]
     pub fn has_ended(&self) -> bool {
         self.has_ended.load(Ordering::Acquire)
@@ -88,7 +93,7 @@ mod tokens {
     #[derive(Clone, Debug, Default)]
     pub(crate) struct ProgramTokens(Arc<Mutex<BTreeMap<[u8; 32], ProgramIdentity>>>);
 
-    /// Access token of a program; void after the drop.
+    /// Access token of a program. Dropping it makes the token invalid.
     pub(crate) struct ProgramToken {
         text: String,
         tokens: ProgramTokens,

@@ -1,4 +1,8 @@
 //! Jobs: programs that run once, and their output, which others read while the program runs.
+//!
+//! The node passes a [`JobProgram`] to [`Host::run_job`](crate::Host::run_job), which appends the
+//! program's output to a [`JobSpool`]. The spool is a file, so a reader can begin at any time and
+//! follow at its own pace, without slowing down the job.
 
 use std::{collections::VecDeque, io, path::PathBuf, sync::Arc, time::Duration};
 
@@ -94,10 +98,19 @@ struct SpoolInner {
     path: PathBuf,
     /// Output file. It is created on the first write, because many jobs have no output.
     file: Mutex<Option<File>>,
-    /// Frames that cover the last `END_LEN` bytes of output. Each entry is the position of a frame
-    /// in the file, and the bytes of output before that frame.
-    tail_frames: Mutex<VecDeque<(u64, u64)>>,
+    /// Starts of the frames that cover the last `END_LEN` bytes of output, oldest first.
+    tail_frames: Mutex<VecDeque<FrameStart>>,
+    /// Current size. Each change wakes the readers that follow the job.
     size: watch::Sender<SpoolSize>,
+}
+
+/// Point in the spool at which a frame begins.
+#[derive(Clone, Copy, Debug)]
+struct FrameStart {
+    /// Position of the frame in the file.
+    position: u64,
+    /// Bytes of output in all earlier frames.
+    output_before: u64,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -145,10 +158,12 @@ impl OutputFrame {
             1 => JobStream::Stdout,
             _ => JobStream::Stderr,
         };
+
         let length = usize::try_from(length).unwrap_or(usize::MAX);
         if length > Self::MAX_LEN {
             return Err(io::ErrorKind::InvalidData.into());
         }
+
         let mut bytes = vec![0; length];
         reader.read_exact(&mut bytes).await?;
         Ok(Some(Self { stream, bytes }))
@@ -179,12 +194,15 @@ impl JobSpool {
     /// I/O errors; `FileTooLarge` for more than 1 GiB.
     pub async fn append(&self, stream: JobStream, bytes: &[u8]) -> io::Result<()> {
         let length = u32::try_from(bytes.len()).map_err(io::Error::other)?;
+
+        // The lock is held to the end, so that the size grows in the same order as the file.
         let mut file = self.0.file.lock().await;
         if self.0.size.borrow().length > Self::MAX_LEN {
             let text =
                 "more than 1 GiB of output: write to a file, and fetch that file (`--fetch`)";
             return Err(io::Error::new(io::ErrorKind::FileTooLarge, text));
         }
+
         let open_file = match &mut *file {
             Some(open_file) => open_file,
             empty_slot => empty_slot.insert(File::create(&self.0.path).await?),
@@ -193,17 +211,23 @@ impl JobSpool {
             JobStream::Stdout => 1,
             JobStream::Stderr => 2,
         };
-        open_file
-            .write_all(&[&[stream_number][..], &length.to_be_bytes()[..], bytes].concat())
-            .await?;
+        let frame = [[stream_number].as_slice(), length.to_be_bytes().as_slice(), bytes].concat();
+        open_file.write_all(&frame).await?;
         open_file.flush().await?;
+
+        // The oldest frame leaves the tail once the later frames are long enough without it.
         let old_size = *self.0.size.borrow();
-        let mut tail_frames = self.0.tail_frames.lock().await;
-        tail_frames.push_back((old_size.length, old_size.output));
         let output = old_size.output + u64::from(length);
-        while tail_frames.get(1).is_some_and(|(_, preceding)| output - preceding > Self::END_LEN) {
+        let mut tail_frames = self.0.tail_frames.lock().await;
+        tail_frames
+            .push_back(FrameStart { position: old_size.length, output_before: old_size.output });
+        while let Some(second) = tail_frames.get(1)
+            && output - second.output_before > Self::END_LEN
+        {
             tail_frames.pop_front();
         }
+
+        // Readers learn of the frame only now that it is completely in the file.
         self.0.size.send_modify(|size| {
             size.length += OutputFrame::HEAD_LEN + u64::from(length);
             size.output += u64::from(length);
@@ -230,7 +254,7 @@ impl JobSpool {
     /// Returns the position of the frame at which the tail of the output begins. The tail has at
     /// least [`END_LEN`](Self::END_LEN) bytes, unless the whole output is shorter.
     pub async fn end(&self) -> u64 {
-        self.0.tail_frames.lock().await.front().map_or(0, |(position, _)| *position)
+        self.0.tail_frames.lock().await.front().map_or(0, |frame| frame.position)
     }
 
     /// Copies the frames from the file position `offset` to `writer`, followed by the end marker.
@@ -247,33 +271,45 @@ impl JobSpool {
     ) -> io::Result<()> {
         let mut size = self.0.size.subscribe();
         let mut file = None;
+
         loop {
             let SpoolSize { length, is_complete, is_closed, .. } = *size.borrow_and_update();
             if offset < length {
                 let open_file = match &mut file {
                     Some(open_file) => open_file,
-                    empty_slot => {
-                        let mut open_file = File::open(&self.0.path).await?;
-                        open_file.seek(io::SeekFrom::Start(offset)).await?;
-                        empty_slot.insert(open_file)
-                    }
+                    empty_slot => empty_slot.insert(self.open_at(offset).await?),
                 };
-                if tokio::io::copy(&mut open_file.take(length - offset), writer).await?
-                    < length - offset
-                {
+
+                let available = length - offset;
+                let copied = tokio::io::copy(&mut open_file.take(available), writer).await?;
+                if copied < available {
                     return Err(io::ErrorKind::UnexpectedEof.into());
                 }
+
                 offset = length;
                 writer.flush().await?;
-            } else if is_complete || !follow {
+                continue;
+            }
+
+            // The reader has caught up, so it either finishes or waits for more output.
+            if is_complete || !follow {
                 writer.write_all(END_MARKER).await?;
                 return writer.flush().await;
-            } else if is_closed {
+            }
+            if is_closed {
                 return Err(io::ErrorKind::UnexpectedEof.into());
-            } else if size.changed().await.is_err() {
+            }
+            if size.changed().await.is_err() {
                 return Ok(());
             }
         }
+    }
+
+    /// Opens the file for reading from the position `offset`.
+    async fn open_at(&self, offset: u64) -> io::Result<File> {
+        let mut file = File::open(&self.0.path).await?;
+        file.seek(io::SeekFrom::Start(offset)).await?;
+        Ok(file)
     }
 
     /// Writes standard output and standard error to separate writers, and returns the writers.
@@ -286,18 +322,22 @@ impl JobSpool {
         mut stdout: W,
         mut stderr: W,
     ) -> io::Result<(W, W)> {
-        if self.size() > 0 {
-            let mut frames = BufReader::new(File::open(&self.0.path).await?).chain(END_MARKER);
-            while let Some(frame) = OutputFrame::read(&mut frames).await? {
-                let writer = match frame.stream {
-                    JobStream::Stdout => &mut stdout,
-                    JobStream::Stderr => &mut stderr,
-                };
-                writer.write_all(&frame.bytes).await?;
-            }
-            stdout.flush().await?;
-            stderr.flush().await?;
+        // A job without output has no file.
+        if self.size() == 0 {
+            return Ok((stdout, stderr));
         }
+
+        let mut frames = BufReader::new(File::open(&self.0.path).await?).chain(END_MARKER);
+        while let Some(frame) = OutputFrame::read(&mut frames).await? {
+            let writer = match frame.stream {
+                JobStream::Stdout => &mut stdout,
+                JobStream::Stderr => &mut stderr,
+            };
+            writer.write_all(&frame.bytes).await?;
+        }
+
+        stdout.flush().await?;
+        stderr.flush().await?;
         Ok((stdout, stderr))
     }
 }

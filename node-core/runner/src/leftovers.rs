@@ -1,5 +1,9 @@
 //! Leftovers: files that a program wrote into a working folder or container that ended with it.
 //!
+//! Such files may be the only result of the program's work, so the node keeps them for a week in
+//! which a person can fetch them. They are deleted earlier if there are too many, or if the disk is
+//! full.
+//!
 //! A working folder is set aside by one rename, which needs neither time nor room. Its new name
 //! states its origin, so there is no index on the disk.
 
@@ -28,7 +32,7 @@ const CLOCK_GRACE: Duration = Duration::from_hours(1);
 /// Number of latest runs of an agent whose leftovers stay. As many of its longest runs stay too,
 /// so that a series of crashes does not displace the work of a month.
 const MAX_RUNS: usize = 5;
-/// Number of latest jobs whose leftovers stay: those of the largest map.
+/// Number of latest jobs whose leftovers stay. This covers all jobs of the largest `covey map`.
 const MAX_JOBS: usize = 10_000;
 /// Number of files that a [`Leftover`] names.
 const MAX_NAMES: usize = 3;
@@ -40,7 +44,7 @@ pub struct Leftovers {
     wall: fn() -> Wall,
     /// Oldest first; read from the disk at the first use.
     entries: Arc<OnceLock<Mutex<Vec<LeftoverEntry>>>>,
-    /// Unreported reasons why files are still in the ended containers of agents.
+    /// Reasons, not reported yet, why files could not be copied out of an agent's ended containers.
     failures: Arc<Mutex<BTreeMap<Name, String>>>,
 }
 
@@ -68,6 +72,7 @@ pub struct Leftover {
     pub names: Vec<String>,
 }
 
+/// A leftover with the facts that decide how long it stays.
 #[derive(Debug)]
 struct LeftoverEntry {
     leftover: Leftover,
@@ -120,18 +125,25 @@ impl Leftovers {
         match fs::symlink_metadata(folder) {
             Ok(metadata) if metadata.is_dir() => {}
             Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
-            Ok(_) | Err(_) => return Ok(None),
+            _ => return Ok(None),
         }
+
         let record = start_record_of(folder);
-        let stamps: FolderStamps =
-            wire::decode(&fs::read(&record).unwrap_or_default()).unwrap_or_default();
-        if matches!(stamps.remove_unchanged(folder), Ok(false)) {
+        let record_bytes = fs::read(&record).unwrap_or_default();
+        let stamps: FolderStamps = wire::decode(&record_bytes).unwrap_or_default();
+
+        // After an error the folder is set aside too, because it may have written files.
+        let has_written_files = stamps.remove_unchanged(folder).unwrap_or(true);
+        if !has_written_files {
             return Ok(None);
         }
 
-        let started = fs::metadata(record).and_then(|record| record.modified()).ok();
-        let ran_s = started.and_then(|time| time.elapsed().ok()).unwrap_or_default().as_secs();
-        self.add(folder, origin, ran_s)
+        // The record was written when the program started, so its age is the length of the run.
+        let run_time = match fs::metadata(record).and_then(|metadata| metadata.modified()) {
+            Ok(started) => started.elapsed().unwrap_or_default(),
+            Err(_) => Duration::ZERO,
+        };
+        self.add(folder, origin, run_time.as_secs())
     }
 
     /// Returns the place at which files from containers are collected for [`Self::add`].
@@ -146,30 +158,34 @@ impl Leftovers {
         origin: &LeftoverOrigin,
         ran_s: u64,
     ) -> io::Result<Option<Leftover>> {
+        // `LeftoverEntry::read` parses this name.
         let unique = u32::from_le_bytes(entropy::bytes().map_err(io::Error::other)?);
-        let origin = match origin {
+        let label = match origin {
             LeftoverOrigin::Agent(name) => format!("agent-{}", name.as_str().replace('/', "+")),
             LeftoverOrigin::Job(job) => format!("job-{job}"),
         };
-        let path = self.root.join(format!("{}-{ran_s}-{unique:x}-{origin}", (self.wall)().0));
+        let Wall(now_ms) = (self.wall)();
+        let path = self.root.join(format!("{now_ms}-{ran_s}-{unique:x}-{label}"));
 
         let mut entries = self.entries();
         folder::create_private(&self.root)?;
         fs::rename(folder, &path)?;
-        let entry = LeftoverEntry::read(path, RETENTION);
-        let leftover = entry.as_ref().map(|entry| entry.leftover.clone());
-        entries.extend(entry);
-        Ok(leftover)
+
+        let Some(entry) = LeftoverEntry::read(path, RETENTION) else { return Ok(None) };
+        let leftover = entry.leftover.clone();
+        entries.push(entry);
+        Ok(Some(leftover))
     }
 
-    /// Deletes the leftovers that exceed a limit of time, number or size. Returns the number of
-    /// those that had to make room on a full disk.
+    /// Deletes the leftovers that exceed a limit of time, number or size. Returns how many of them
+    /// were deleted only to make room on a full disk.
     #[must_use]
     pub fn trim(&self) -> usize {
         let entries = self.entries();
         if entries.is_empty() {
             return 0;
         }
+
         let Surplus { outdated, evicted } =
             surplus(&entries, (self.wall)(), volume::usable_room(&self.root));
         drop(entries);
@@ -180,11 +196,12 @@ impl Leftovers {
                 tracing::warn!(path = %path.display(), %error, "cannot delete leftover files");
             }
         }
+
         evicted.len()
     }
 
-    /// Returns the agents whose ended containers were kept since the last call, each with the reason
-    /// why their files could not be copied.
+    /// Returns the agents whose ended containers were kept since the last call, each with the
+    /// reason why their files could not be copied.
     #[must_use]
     pub fn take_failures(&self) -> BTreeMap<Name, String> {
         std::mem::take(&mut *self.failures.lock())
@@ -204,48 +221,59 @@ impl Leftovers {
     }
 
     fn entries(&self) -> MutexGuard<'_, Vec<LeftoverEntry>> {
-        let load = || {
-            // The folder is created early, because a program may fill the disk.
-            let _tried_again = folder::create_private(&self.root);
-            let folders = fs::read_dir(&self.root).into_iter().flatten().flatten();
-            let mut entries: Vec<LeftoverEntry> = folders
-                .filter_map(|entry| LeftoverEntry::read(entry.path(), CLOCK_GRACE))
-                .collect();
-            entries.sort_by_key(|entry| entry.leftover.at);
-            Mutex::new(entries)
-        };
-        self.entries.get_or_init(load).lock()
+        self.entries.get_or_init(|| Mutex::new(self.load())).lock()
+    }
+
+    /// Reads the leftovers from the disk, oldest first.
+    fn load(&self) -> Vec<LeftoverEntry> {
+        // The folder is created early, because a program may fill the disk. If this fails, `add`
+        // tries again.
+        let _ = folder::create_private(&self.root);
+        let Ok(listing) = fs::read_dir(&self.root) else { return Vec::new() };
+
+        let mut entries: Vec<LeftoverEntry> = listing
+            .flatten()
+            .filter_map(|entry| LeftoverEntry::read(entry.path(), CLOCK_GRACE))
+            .collect();
+        entries.sort_by_key(|entry| entry.leftover.at);
+        entries
     }
 }
 
 impl Leftover {
     /// Returns the agent, if these are the excluded files of its data folder.
     pub(crate) fn stash_owner(&self) -> Option<&Name> {
-        let LeftoverOrigin::Agent(name) = &self.origin else { return None };
-        self.expires.is_none().then_some(name)
+        match &self.origin {
+            LeftoverOrigin::Agent(name) if self.expires.is_none() => Some(name),
+            _ => None,
+        }
     }
 
-    /// Counts the readable files of a folder that does not expire.
+    /// Describes the folder at `path` by counting its readable files. The result has no expiry.
     pub(crate) fn measure(origin: LeftoverOrigin, path: PathBuf, at: Wall) -> Self {
         let mut folders = vec![path.clone()];
         let mut leftover =
             Self { origin, path, at, expires: None, size: 0, files: 0, names: Vec::new() };
+
         while let Some(folder) = folders.pop() {
-            for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+            let Ok(listing) = fs::read_dir(folder) else { continue };
+
+            for entry in listing.flatten() {
                 let Ok(metadata) = entry.metadata() else { continue };
                 if metadata.is_dir() {
                     folders.push(entry.path());
                     continue;
                 }
+
                 leftover.size = leftover.size.saturating_add(metadata.len());
                 leftover.files += 1;
                 if leftover.names.len() < MAX_NAMES {
-                    leftover
-                        .names
-                        .push(entry.file_name().to_string_lossy().replace(char::is_control, "?"));
+                    let name = entry.file_name().to_string_lossy().replace(char::is_control, "?");
+                    leftover.names.push(name);
                 }
             }
         }
+
         leftover.names.sort();
         leftover
     }
@@ -256,6 +284,7 @@ impl LeftoverEntry {
     fn read(path: PathBuf, spared_for: Duration) -> Option<Self> {
         let parts: Vec<&str> = path.file_name()?.to_str()?.splitn(5, '-').collect();
         let [at, ran_s, _unique, kind, subject] = parts[..] else { return None };
+
         let origin = match kind {
             "agent" => LeftoverOrigin::Agent(Name::new(&subject.replace('+', "/")).ok()?),
             "job" => LeftoverOrigin::Job(subject.parse().ok()?),
@@ -277,9 +306,11 @@ pub(crate) fn start_record_of(folder: &Path) -> PathBuf {
 
 /// Returns the folders to delete. `room` has the free bytes and the capacity of the volume.
 fn surplus(entries: &[LeftoverEntry], now: Wall, room: Option<(u64, u64)>) -> Surplus {
-    let mut surplus = Vec::new();
+    let mut outdated = Vec::new();
     let mut kept = Vec::new();
     let mut runs_by_agent = BTreeMap::<&Name, Vec<&LeftoverEntry>>::new();
+
+    // The newest come first. In this loop, `kept` holds only the leftovers of jobs.
     for entry in entries.iter().rev() {
         let has_expired =
             entry.leftover.expires <= Some(now) && entry.spared_until <= Instant::now();
@@ -288,33 +319,42 @@ fn surplus(entries: &[LeftoverEntry], now: Wall, room: Option<(u64, u64)>) -> Su
                 runs_by_agent.entry(name).or_default().push(entry);
             }
             LeftoverOrigin::Job(_) if !has_expired && kept.len() < MAX_JOBS => kept.push(entry),
-            LeftoverOrigin::Agent(_) | LeftoverOrigin::Job(_) => surplus.push(entry),
+            LeftoverOrigin::Agent(_) | LeftoverOrigin::Job(_) => outdated.push(entry),
         }
     }
 
+    // Each agent keeps its latest runs, and the longest of its other runs.
     for mut runs in runs_by_agent.into_values() {
         kept.extend(runs.drain(..MAX_RUNS.min(runs.len())));
         runs.sort_by_key(|run| Reverse(run.ran_s));
         kept.extend(runs.drain(..MAX_RUNS.min(runs.len())));
-        surplus.append(&mut runs);
+        outdated.append(&mut runs);
     }
 
-    let size_of_all = |entries: &[&LeftoverEntry]| {
-        entries.iter().map(|entry| entry.leftover.size).fold(0, u64::saturating_add)
+    let mut excess = match room {
+        Some((free, capacity)) => {
+            let free_after_deletion = free.saturating_add(total_size(&outdated));
+            excess_bytes(total_size(&kept), free_after_deletion, capacity)
+        }
+        None => 0,
     };
-    let mut excess = room.map_or(0, |(free, capacity)| {
-        excess_bytes(size_of_all(&kept), free.saturating_add(size_of_all(&surplus)), capacity)
-    });
+
     // The largest go first, so that the fewest are lost.
     kept.sort_by_key(|entry| entry.leftover.size);
     let mut evicted = Vec::new();
-    while let Some(largest) = kept.pop_if(|_| excess > 0) {
+    while excess > 0
+        && let Some(largest) = kept.pop()
+    {
         excess = excess.saturating_sub(largest.leftover.size);
         evicted.push(largest.leftover.path.clone());
     }
 
-    let outdated = surplus.into_iter().map(|entry| entry.leftover.path.clone()).collect();
+    let outdated = outdated.into_iter().map(|entry| entry.leftover.path.clone()).collect();
     Surplus { outdated, evicted }
+}
+
+fn total_size(entries: &[&LeftoverEntry]) -> u64 {
+    entries.iter().map(|entry| entry.leftover.size).fold(0, u64::saturating_add)
 }
 
 /// Returns the bytes to delete from leftovers of `size` bytes.
@@ -323,6 +363,12 @@ fn surplus(entries: &[LeftoverEntry], now: Wall, room: Option<(u64, u64)>) -> Su
 /// Leftovers give way only if that frees enough for either.
 fn excess_bytes(size: u64, free: u64, capacity: u64) -> u64 {
     let reserve = volume::reserve(capacity);
-    let shortfalls = [reserve, reserve / 10].map(|needed| needed.saturating_sub(free));
-    shortfalls.into_iter().find(|shortfall| *shortfall <= size).unwrap_or(0)
+    for needed in [reserve, reserve / 10] {
+        let shortfall = needed.saturating_sub(free);
+        if shortfall <= size {
+            return shortfall;
+        }
+    }
+
+    0
 }

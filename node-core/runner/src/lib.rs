@@ -1,7 +1,7 @@
 //! Runs agents: builtin agents inside the node, and others as separate programs or containers.
 //!
-//! For a server that already runs on the node, the host only checks its port. For a hosted API, the
-//! host forwards the requests.
+//! The entry point is the [`Host`], of which each node has one. For a server that already runs on
+//! the node, the host only checks its port. For a hosted API, the host forwards the requests.
 //!
 //! An **instance** is one run of an agent, fenced by its epoch. The host starts and stops
 //! instances, delivers calls, keeps their output, and kills instances that exceed their limits.
@@ -10,14 +10,15 @@
 //! # Invariants
 //!
 //! - **H1 One end.** Each start is followed by exactly one [`HostEvent::Exited`]. By then the
-//!   instance has left no process in its group, no container, no file except its data folder, and no
-//!   unanswered call.
+//!   instance has left no process in its group, no container, no file except its data folder, and
+//!   no unanswered call.
 //! - **H2 In order.** Calls of one caller with one priority reach an agent in the order in which
 //!   they were made.
 //! - **H3 Apart.** An agent that is slow, full or dead delays no call to another agent.
 //! - **H4 No orphans.** Agents die with their node, even if the node is killed.
-//! - **H5 Open under containers.** Stacks are exempt from H1 and H4: their containers may pass to the
-//!   next instance. Their data folder stays open until the engine has confirmed their end.
+//! - **H5 Open under containers.** Stacks (agents from compose files) are exempt from H1 and H4:
+//!   their containers may pass to the next instance. Their data folder stays open until the engine
+//!   has confirmed their end.
 //!
 //! # Not here
 //!

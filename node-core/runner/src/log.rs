@@ -40,6 +40,7 @@ pub struct AgentLogStore {
     writer: LogWriter,
 }
 
+/// Ring buffers of all agents with lines in memory.
 #[derive(Debug, Default)]
 struct LogRings {
     rings: BTreeMap<Name, Arc<Mutex<LineRing>>>,
@@ -65,12 +66,12 @@ impl AgentLogStore {
     /// Sets the number of lines per agent in memory, 1,000 at most.
     pub fn set_capacity(&self, lines: usize) {
         let lines = lines.clamp(1, Self::MAX_LINES);
-        if self.lines.swap(lines, Ordering::Relaxed) <= lines {
+        let previous = self.lines.swap(lines, Ordering::Relaxed);
+        if lines >= previous {
             return;
         }
-        let logs = self.logs.lock();
-        let rings: Vec<_> = logs.rings.values().map(Arc::clone).collect();
-        drop(logs);
+
+        let rings: Vec<_> = self.logs.lock().rings.values().map(Arc::clone).collect();
         for ring in rings {
             ring.lock().shrink(lines);
         }
@@ -81,10 +82,15 @@ impl AgentLogStore {
         let mut logs = self.logs.lock();
         logs.opened.retain(|opened_name| opened_name != name);
         logs.opened.push_back(name.clone());
-        let create = || Arc::new(Mutex::new(LineRing::new((self.wall)())));
-        let ring = Arc::clone(logs.rings.entry(name.clone()).or_insert_with(create));
+
+        let ring = logs
+            .rings
+            .entry(name.clone())
+            .or_insert_with(|| Arc::new(Mutex::new(LineRing::new((self.wall)()))))
+            .clone();
         logs.shrink();
         drop(logs);
+
         ring.lock().begin_instance();
         InstanceLog {
             name: name.clone(),
@@ -101,8 +107,7 @@ impl AgentLogStore {
     /// Returns the newest `count` lines in memory that an agent wrote on this node, oldest first.
     #[must_use]
     pub fn recent(&self, name: &Name, count: usize) -> Vec<LogLine> {
-        let read = |ring: &LineRing| ring.tail(count);
-        self.read_ring(name, read).unwrap_or_default()
+        self.read_ring(name, |ring| ring.tail(count)).unwrap_or_default()
     }
 
     /// Returns the newest `count` selected lines of an agent, oldest first, from memory and disk,
@@ -110,7 +115,8 @@ impl AgentLogStore {
     #[must_use]
     pub fn find(&self, name: &Name, count: usize, filter: &LogFilter) -> Vec<LogLine> {
         let recent_lines = self.recent(name, usize::MAX);
-        filter.newest(recent_lines.into_iter().chain(self.files.read(name, count, filter)), count)
+        let stored_lines = self.files.read(name, count, filter);
+        filter.newest(recent_lines.into_iter().chain(stored_lines), count)
     }
 
     /// Returns the agents with lines in memory.
@@ -124,8 +130,7 @@ impl AgentLogStore {
     /// the repeat count of a line. That line itself is included if its count has grown since.
     #[must_use]
     pub fn after(&self, name: &Name, last: (u64, u32)) -> Vec<LogLine> {
-        let read = |ring: &LineRing| ring.after(last);
-        self.read_ring(name, read).unwrap_or_default()
+        self.read_ring(name, |ring| ring.after(last)).unwrap_or_default()
     }
 
     /// Queues replicated lines that an agent wrote on the node `from`. Lines beyond the capacity of
@@ -152,13 +157,11 @@ impl AgentLogStore {
         self.writer.close();
     }
 
+    /// Passes the ring of an agent to `read`, without keeping the other agents' rings locked.
     fn read_ring<T>(&self, name: &Name, read: impl FnOnce(&LineRing) -> T) -> Option<T> {
-        let logs = self.logs.lock();
-        let ring = logs.rings.get(name).map(Arc::clone);
-        drop(logs);
-        let ring = ring?;
-        let ring = ring.lock();
-        Some(read(&ring))
+        let ring = Arc::clone(self.logs.lock().rings.get(name)?);
+        let locked_ring = ring.lock();
+        Some(read(&locked_ring))
     }
 }
 
@@ -167,13 +170,18 @@ impl LogRings {
     /// `MAX_AGENTS` remain.
     fn shrink(&mut self) {
         while self.opened.len() > AgentLogStore::MAX_AGENTS {
-            // A running instance holds a second reference to its ring.
-            let has_ended =
-                |name: &Name| self.rings.get(name).is_none_or(|ring| Arc::strong_count(ring) == 1);
-            let Some(oldest) = self.opened.iter().position(has_ended) else { return };
+            let Some(oldest) = self.opened.iter().position(|name| self.has_ended(name)) else {
+                return;
+            };
+
             if let Some(name) = self.opened.remove(oldest) {
                 self.rings.remove(&name);
             }
         }
+    }
+
+    fn has_ended(&self, name: &Name) -> bool {
+        // A running instance holds a second reference to its ring.
+        self.rings.get(name).is_none_or(|ring| Arc::strong_count(ring) == 1)
     }
 }

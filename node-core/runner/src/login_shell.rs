@@ -1,7 +1,8 @@
 //! `PATH` of the user's login shell.
 //!
-//! launchd starts apps and daemons with the folders of the system alone. Homebrew, `nvm` and `uv`
-//! add theirs in the startup files of the shell.
+//! On macOS, launchd starts apps and daemons with only the system's folders in `PATH`. Homebrew,
+//! `nvm` and `uv` add their folders in the startup files of the shell. The node therefore asks the
+//! shell once, so that agents find the same programs as the user does in a terminal.
 
 use std::{
     ffi::OsString,
@@ -16,7 +17,7 @@ use std::{
 /// Line that separates the output of the startup files from the path.
 const MARKER: &str = "covey-search-path";
 
-/// Returns the shell's `PATH` if the node has only that of launchd. The first call blocks.
+/// Returns the shell's `PATH` if the node has only launchd's default. The first call blocks.
 #[cfg(target_os = "macos")]
 pub(crate) fn search_path() -> Option<OsString> {
     use std::{env, sync::OnceLock};
@@ -25,38 +26,51 @@ pub(crate) fn search_path() -> Option<OsString> {
     const TIMEOUT: Duration = Duration::from_secs(10);
     static PATH: OnceLock<Option<OsString>> = OnceLock::new();
 
-    let read = || {
+    PATH.get_or_init(|| {
         // An interactive shell would take over the terminal of a node that has one.
-        let is_of_launchd = std::os::unix::process::parent_id() == 1
+        let has_launchd_path = std::os::unix::process::parent_id() == 1
             && env::var_os("PATH").is_some_and(|path| path == "/usr/bin:/bin:/usr/sbin:/sbin");
-        if !is_of_launchd {
+        if !has_launchd_path {
             return None;
         }
+
         let mut shell = Command::new(env::var_os("SHELL").unwrap_or_else(|| "/bin/zsh".into()));
-        let path = ask(shell.args(["-i", "-l", "-c"]), TIMEOUT);
-        path.inspect_err(|error| tracing::warn!(%error, "login shell reports no PATH")).ok()
-    };
-    PATH.get_or_init(read).clone()
+        ask(shell.args(["-i", "-l", "-c"]), TIMEOUT)
+            .inspect_err(|error| tracing::warn!(%error, "login shell reports no PATH"))
+            .ok()
+    })
+    .clone()
 }
 
 /// Returns the `PATH` of a `shell` that expects a script as its next argument.
 fn ask(shell: &mut Command, timeout: Duration) -> io::Result<OsString> {
-    // `fish` would expand `$PATH` to a list.
+    // The script uses `printenv`, because `fish` would expand `$PATH` to a list.
     shell.arg(format!("echo; echo {MARKER}; /usr/bin/printenv PATH"));
-    let mut shell =
+    let mut child =
         shell.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
-    let output = shell.stdout.take().ok_or(io::ErrorKind::BrokenPipe)?;
+    let output = child.stdout.take().ok_or(io::ErrorKind::BrokenPipe)?;
+
+    // The output may never end, because daemons such as `ssh-agent` inherit it. A thread therefore
+    // reads only up to the line after the marker.
     let (sender, receiver) = sync_channel(1);
-    // The output may never end, because daemons such as `ssh-agent` inherit it.
     let reader = thread::Builder::new().name("login shell".to_owned()).spawn(move || {
-        let lines = BufReader::new(output).split(b'\n').map_while(Result::ok);
-        sender.send(lines.skip_while(|line| line != MARKER.as_bytes()).nth(1))
+        let line_after_marker = BufReader::new(output)
+            .split(b'\n')
+            .map_while(Result::ok)
+            .skip_while(|line| line != MARKER.as_bytes())
+            .nth(1);
+        sender.send(line_after_marker)
     });
-    let path = reader.and_then(|_| receiver.recv_timeout(timeout).map_err(io::Error::other));
-    let _ended_already = shell.kill();
-    shell.wait()?;
-    let path = path?.filter(|path| !path.is_empty()).ok_or(io::ErrorKind::UnexpectedEof)?;
-    Ok(OsString::from_vec(path))
+    let answer = reader.and_then(|_| receiver.recv_timeout(timeout).map_err(io::Error::other));
+
+    // The shell is ended and reaped even if it has not answered.
+    let _ended_already = child.kill();
+    child.wait()?;
+
+    match answer? {
+        Some(path) if !path.is_empty() => Ok(OsString::from_vec(path)),
+        _ => Err(io::ErrorKind::UnexpectedEof.into()),
+    }
 }
 
 #[cfg(test)]

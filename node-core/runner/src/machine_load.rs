@@ -1,4 +1,8 @@
 //! Properties and load of this machine.
+//!
+//! The node calls the [`Sampler`] periodically, and uses the results for placement and metrics.
+//! CPU and memory come from `sysinfo`, and disk and network counters from a module for each system.
+//! Temperatures and GPUs can be slow to read, so a separate thread provides them.
 
 pub(crate) mod gpu;
 #[cfg(target_os = "macos")]
@@ -43,6 +47,7 @@ impl Sampler {
             .with_memory(MemoryRefreshKind::nothing().with_ram());
         let system = System::new_with_specifics(kinds)?;
         let sensors = Sensors::start();
+
         let machine = Machine {
             version: env!("CARGO_PKG_VERSION").to_owned(),
             os: std::env::consts::OS.to_owned(),
@@ -62,10 +67,12 @@ impl Sampler {
     pub fn sample(&mut self, folder: &Path) -> MachineMeasure {
         self.system.refresh_cpu_usage();
         self.system.refresh_memory_specifics(MemoryRefreshKind::nothing().with_ram());
+
         let busy: f32 = self.system.cpus().iter().map(sysinfo::Cpu::usage).sum();
         let used_bytes = self.system.used_memory();
-        let (own_usage, disks, network) = totals();
+        let SampleTotals { own_usage, disks, network } = totals();
         let snapshot = self.sensors.latest();
+
         MachineMeasure {
             load: MachineLoad {
                 cpu_percent: percent(busy),
@@ -108,22 +115,26 @@ pub struct MachineMeasure {
     pub gpus: Vec<GpuReading>,
 }
 
-/// Usage of this process, disk totals, and network totals.
-type SampleTotals = (Option<(Duration, u64)>, Option<(u64, u64)>, Option<(u64, u64)>);
+/// The fields of [`MachineMeasure`] that each operating system provides in its own way.
+struct SampleTotals {
+    own_usage: Option<(Duration, u64)>,
+    disks: Option<(u64, u64)>,
+    network: Option<(u64, u64)>,
+}
 
 #[cfg(target_os = "linux")]
 fn totals() -> SampleTotals {
-    (proc::own_usage(), proc::disks(), proc::network())
+    SampleTotals { own_usage: proc::own_usage(), disks: proc::disks(), network: proc::network() }
 }
 
 #[cfg(target_os = "macos")]
 fn totals() -> SampleTotals {
-    (macos::own_usage(), macos::disks(), macos::network())
+    SampleTotals { own_usage: macos::own_usage(), disks: macos::disks(), network: macos::network() }
 }
 
 #[cfg(windows)]
 fn totals() -> SampleTotals {
-    (None, None, None)
+    SampleTotals { own_usage: None, disks: None, network: None }
 }
 
 fn mib(bytes: u64) -> u32 {

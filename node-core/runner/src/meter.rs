@@ -1,4 +1,8 @@
 //! Counters of one instance: calls, latencies, and resource usage.
+//!
+//! An *instance* is one run of an agent. The host counts each call when it completes, and the
+//! runtime reports CPU time and memory periodically. `Host::measure` reads the values for the
+//! node's metrics.
 
 use std::{
     sync::{
@@ -31,10 +35,12 @@ pub(super) struct InstanceMeter {
     pub(super) methods: MethodMeter,
 }
 
-/// CPU time of an instance. Readings are up to several seconds apart, so the rate needs their times.
+/// CPU time of an instance at one moment. Readings are up to several seconds apart, so the rate
+/// needs their times.
 #[derive(Clone, Copy, Debug)]
 struct CpuReading {
     at: Instant,
+    /// CPU time that the instance has used so far.
     total: Duration,
     /// Microseconds of CPU time per second since the previous reading.
     us_per_s: Option<u64>,
@@ -46,12 +52,14 @@ impl CpuReading {
     /// Age from which a rate is no longer current: several missed readings of a stack.
     const MAX_AGE: Duration = Duration::from_secs(30);
 
+    /// Returns the next reading with its rate, or this reading if too little time has passed.
     fn followed_by(self, at: Instant, total: Duration) -> Self {
         let span = at - self.at;
         if span < Self::MIN_SPAN {
             return self;
         }
 
+        // Nanoseconds per millisecond equal microseconds per second.
         let us_per_s = total.saturating_sub(self.total).as_nanos() / span.as_millis();
         Self { at, total, us_per_s: us_per_s.try_into().ok() }
     }
@@ -80,12 +88,10 @@ impl InstanceMeter {
         latency: Duration,
         result: &Result<Bytes, LocalCallError>,
     ) {
-        let (is_answered, is_failed) = match result {
-            Ok(_) => (true, false),
-            Err(LocalCallError::Agent { code, .. }) => (true, !is_callers_mistake(*code)),
-            Err(LocalCallError::Busy | LocalCallError::Crashed | LocalCallError::TimedOut) => {
-                (false, true)
-            }
+        let is_failed = match result {
+            Ok(_) => false,
+            Err(LocalCallError::Agent { code, .. }) => !is_callers_mistake(*code),
+            Err(LocalCallError::Busy | LocalCallError::Crashed | LocalCallError::TimedOut) => true,
             // Not attributable to this instance.
             Err(
                 LocalCallError::Unknown
@@ -95,23 +101,30 @@ impl InstanceMeter {
                 | LocalCallError::NotJson,
             ) => return,
         };
+
+        let is_answered = matches!(result, Ok(_) | Err(LocalCallError::Agent { .. }));
         if is_answered {
             self.record_latency(latency);
         }
+
         let counter = if is_failed { &self.failed } else { &self.succeeded };
         counter.fetch_add(1, Ordering::Relaxed);
+
+        // Only a limited number of methods is tracked, so unknown names must not take up the room.
         let is_unknown_method = matches!(
             result,
             Err(LocalCallError::Agent { code: LocalCallError::METHOD_NOT_FOUND, .. })
         );
         if !is_unknown_method {
-            self.methods.count(method, is_answered.then_some(latency), is_failed);
+            let response_latency = if is_answered { Some(latency) } else { None };
+            self.methods.count(method, response_latency, is_failed);
         }
     }
 
     fn record_latency(&self, latency: Duration) {
         let ns = latency.saturating_nanos();
         self.latency_sum_ns.fetch_add(ns, Ordering::Relaxed);
+
         let buckets = self
             .buckets
             .get_or_init(|| (0..Histogram::BUCKETS).map(|_| AtomicU32::new(0)).collect());
@@ -131,6 +144,7 @@ impl InstanceMeter {
     pub(super) fn take_latency(&self) -> Option<Histogram> {
         let buckets = self.buckets.get()?;
         let sum = self.latency_sum_ns.swap(0, Ordering::Relaxed);
+
         let mut histogram = Histogram::default();
         for (bucket, count) in (0..).zip(buckets.iter()) {
             if count.load(Ordering::Relaxed) > 0 {
@@ -138,7 +152,8 @@ impl InstanceMeter {
             }
         }
         histogram.add_sum(sum);
-        (!histogram.is_empty()).then_some(histogram)
+
+        if histogram.is_empty() { None } else { Some(histogram) }
     }
 
     /// Records the resource usage of the instance's processes.
@@ -146,23 +161,29 @@ impl InstanceMeter {
         if let Some(total) = cpu {
             let mut reading = self.cpu.lock();
             let at = Instant::now();
-            let first = CpuReading { at, total, us_per_s: None };
-            *reading = Some(reading.map_or(first, |last| last.followed_by(at, total)));
+            *reading = Some(match *reading {
+                Some(last) => last.followed_by(at, total),
+                None => CpuReading { at, total, us_per_s: None },
+            });
         }
+
         self.memory_kib.store(memory_kib, Ordering::Relaxed);
     }
 
+    /// Returns the microseconds of CPU time per second; `None` without a recent reading.
     pub(super) fn cpu_us_per_s(&self) -> Option<u64> {
-        self.cpu.lock().filter(|reading| reading.at.elapsed() < CpuReading::MAX_AGE)?.us_per_s
+        match *self.cpu.lock() {
+            Some(reading) if reading.at.elapsed() < CpuReading::MAX_AGE => reading.us_per_s,
+            _ => None,
+        }
     }
 
     pub(super) fn memory_kib(&self) -> Option<u64> {
-        load_if_measured(&self.memory_kib)
+        match self.memory_kib.load(Ordering::Relaxed) {
+            UNKNOWN => None,
+            kib => Some(kib),
+        }
     }
-}
-
-fn load_if_measured(value: &AtomicU64) -> Option<u64> {
-    Some(value.load(Ordering::Relaxed)).filter(|value| *value != UNKNOWN)
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Counters of the calls to one instance, by method.
+//! Counters of the calls to one instance of an agent, by method.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
@@ -32,14 +32,18 @@ impl MethodMeter {
         if methods.len() >= Self::CAPACITY && !methods.contains_key(method) {
             return;
         }
+
         let counts = methods.entry(Arc::clone(method)).or_insert_with(|| MethodMeasure {
             method: Arc::clone(method),
             calls: 0,
             failed: 0,
             latency: Histogram::default(),
         });
+
         counts.calls += 1;
-        counts.failed += u64::from(is_failed);
+        if is_failed {
+            counts.failed += 1;
+        }
         if let Some(duration) = latency {
             counts.latency.record(duration.saturating_nanos());
         }

@@ -1,4 +1,8 @@
 //! Interface for requests of agents, and of the host, to their node.
+//!
+//! This crate knows nothing about the cluster. Whatever it needs from there, such as secrets, files
+//! on other members or the answer of a person, it gets through [`NodeApi`]. The node implements the
+//! trait, and passes it in the host's configuration.
 
 use std::{fmt, path::PathBuf};
 
@@ -46,8 +50,8 @@ pub trait NodeApi: fmt::Debug + Send + Sync + 'static {
     /// error names the cause and the remedy.
     fn files(&self, tree: ContentId, folder: PathBuf) -> BoxFuture<'_, Result<(), String>>;
 
-    /// Asks people in the name of an agent. Returns the answer as JSON; `None` if nobody answered in
-    /// time. Dropping the future withdraws the question.
+    /// Asks people in the name of an agent. Returns the answer as JSON; `None` if nobody answered
+    /// in time. Dropping the future withdraws the question.
     fn ask(&self, question: HostQuestion) -> BoxFuture<'_, Result<Option<String>, String>>;
 
     /// Returns the tokens that [`Self::store_sign_in`] has stored for an agent on this node.

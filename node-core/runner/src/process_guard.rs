@@ -2,15 +2,16 @@
 //!
 //! The guard is the program `covey-guard`, or else the executable of the node. It has four modes:
 //!
-//! - `__guard run PARENT FILES OPTIONS… PROGRAM ARGS…` prepares its process as the options state, and
-//!   then executes the program.
+//! - `__guard run PARENT FILES OPTIONS… PROGRAM ARGS…` prepares its process as the options state,
+//!   and then executes the program.
 //!   It restores the limit on open files with which the node was started. On Linux, it also asks
 //!   the kernel to kill it when the node dies, and marks itself so that its daemons can be found.
 //!   For a confined program, it enters the [sandbox](crate::sandbox).
 //! - `__guard watch` runs once per node, and reads lines from the node. The end of its input means
 //!   that the node died. The guard then kills all remaining process groups and containers. This
 //!   covers the children of programs, and systems without a signal on the parent's death.
-//! - `__guard stacks FOLDER` is the [`stack_watchdog`] of stacks, whose containers do outlive the node.
+//! - `__guard stacks FOLDER` is the [`stack_watchdog`]. The containers of stacks do outlive the
+//!   node.
 //! - `__guard files FOLDER` runs in a container, as the [proxy](covey_blobs::FileProxy) for the
 //!   files that containers write under other user ids.
 //!
@@ -86,8 +87,16 @@ impl GuardProgram {
     /// Returns the path of the executable as other processes see it, and the arguments that make
     /// it the file proxy for `root`. After an update, the path leads to the new version.
     pub(crate) fn file_proxy(&self, root: &Path) -> (PathBuf, [String; 3]) {
-        let target = self.path.starts_with("/proc").then(|| self.path.read_link().ok());
-        let target = target.flatten().unwrap_or_else(|| self.path.clone());
+        // A path below `/proc/self` would mean another file in another process.
+        let target = if self.path.starts_with("/proc")
+            && let Ok(target) = self.path.read_link()
+        {
+            target
+        } else {
+            self.path.clone()
+        };
+
+        // The kernel appends this suffix once an update has replaced the file.
         let path = PathBuf::from(target.to_string_lossy().trim_end_matches(" (deleted)"));
         (path, [GUARD.to_owned(), "files".to_owned(), root.display().to_string()])
     }
@@ -102,6 +111,7 @@ pub fn guard_main() -> Option<ExitCode> {
     if args.next()? != GUARD {
         return None;
     }
+
     #[cfg(unix)]
     return Some(unix::main(args));
     #[cfg(not(unix))]
@@ -133,13 +143,15 @@ mod linux {
     pub(super) fn open_standalone() -> io::Result<GuardProgram> {
         let file = File::open(std::env::current_exe()?.with_file_name(STANDALONE_GUARD))?;
         let metadata = file.metadata()?;
+
         // In a shared folder such as `/tmp`, another user may have placed the file.
         let has_same_owner = metadata.uid() == fs::metadata(EXECUTABLE)?.uid();
-        if has_same_owner && metadata.mode() & 0o111 != 0 {
-            Ok(guard_from_file(file))
-        } else {
-            Err(io::ErrorKind::PermissionDenied.into())
+        let is_executable = metadata.mode() & 0o111 != 0;
+        if !has_same_owner || !is_executable {
+            return Err(io::ErrorKind::PermissionDenied.into());
         }
+
+        Ok(guard_from_file(file))
     }
 
     /// Returns a guard whose path refers to the open `file`. The path is valid in child processes
@@ -161,13 +173,13 @@ mod linux {
             setrlimit(Resource::Locks, Rlimit { current, ..getrlimit(Resource::Locks) });
     }
 
-    /// Returns the marker of a program's processes. Process ids repeat in containers, so the marker
+    /// Returns the mark of a program's processes. Process ids repeat in containers, so the mark
     /// includes the node's process id.
     pub(crate) fn mark_of(node: u32, program: u32) -> u64 {
         (u64::from(node) << 32) | u64::from(program)
     }
 
-    /// Returns the process id of the node in a marker; `None` for an ordinary limit.
+    /// Returns the process id of the node in a mark; `None` for an ordinary limit.
     pub(super) fn node_of_mark(mark: u64) -> Option<i32> {
         i32::try_from(mark >> 32).ok().filter(|node| *node > 0)
     }
@@ -207,6 +219,7 @@ mod unix {
         },
         path::Path,
         process::{Child, Command, ExitCode, Stdio},
+        str::FromStr,
         sync::mpsc::{self, RecvTimeoutError},
         thread,
         time::Duration,
@@ -228,10 +241,11 @@ mod unix {
     impl GuardProgram {
         /// Creates the command that executes `program` under the guard.
         pub(crate) fn run(&self, program: &Path, setup: ProcessSetup) -> Command {
-            let mut command = Command::new(&self.path);
             let file_limit = descriptors::inherited()
                 .map(|file_limit| file_limit.to_string())
                 .unwrap_or_default();
+
+            let mut command = Command::new(&self.path);
             command.args([GUARD, "run", &std::process::id().to_string(), &file_limit]);
             command.args(setup.options()).arg(program);
             command
@@ -251,35 +265,43 @@ mod unix {
         }
     }
 
+    /// Runs the mode that the first of `args` names.
     pub(super) fn main(mut args: impl Iterator<Item = OsString>) -> ExitCode {
-        match args.next().and_then(|part| part.into_string().ok()).as_deref() {
-            Some("run") => run(args),
-            Some("watch") => watch(),
-            Some("stacks") => {
-                match args.next().map(|it| stack_watchdog::process::run(Path::new(&it))) {
-                    Some(Ok(())) => ExitCode::SUCCESS,
-                    Some(Err(_)) | None => ExitCode::FAILURE,
-                }
+        let Some(mode) = args.next() else { return ExitCode::FAILURE };
+
+        let has_succeeded = match mode.to_str() {
+            Some("run") => return run(args),
+            Some("watch") => return watch(),
+            Some("stacks") => args
+                .next()
+                .is_some_and(|folder| stack_watchdog::process::run(Path::new(&folder)).is_ok()),
+            Some("files") => {
+                args.next().is_some_and(|root| FileProxy::serve(Path::new(&root)).is_ok())
             }
-            Some("files") => match args.next().map(|root| FileProxy::serve(Path::new(&root))) {
-                Some(Ok(())) => ExitCode::SUCCESS,
-                Some(Err(_)) | None => ExitCode::FAILURE,
-            },
-            Some(_) | None => ExitCode::FAILURE,
-        }
+            _ => false,
+        };
+
+        if has_succeeded { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+    }
+
+    /// Takes the next argument; `None` if it is missing or is not a number.
+    fn next_number<T: FromStr>(args: &mut impl Iterator<Item = OsString>) -> Option<T> {
+        args.next()?.to_str()?.parse().ok()
     }
 
     /// Executes a program; returns only on failure.
     fn run(args: impl Iterator<Item = OsString>) -> ExitCode {
         let mut args = args.peekable();
-        let parent = args.next().and_then(|id| id.into_string().ok()?.parse::<u32>().ok());
-        let file_limit =
-            args.next().and_then(|file_limit| file_limit.into_string().ok()?.parse().ok());
+        let Some(parent) = next_number::<u32>(&mut args) else { return ExitCode::FAILURE };
+        // This argument is empty if there is no limit to restore.
+        let file_limit = next_number(&mut args);
         let Some(setup) = ProcessSetup::parse(&mut args) else { return ExitCode::FAILURE };
-        let Some((parent, program)) = parent.zip(args.next()) else { return ExitCode::FAILURE };
+        let Some(program) = args.next() else { return ExitCode::FAILURE };
+
         if let Some(file_limit) = file_limit {
             descriptors::lower(file_limit);
         }
+
         #[cfg(target_os = "linux")]
         if let Err(error) = rustix::process::set_parent_process_death_signal(Some(Signal::KILL)) {
             return report_not_started(&error.into());
@@ -288,13 +310,16 @@ mod unix {
         if parent_id() != parent {
             return ExitCode::from(CANNOT_RUN);
         }
+
         #[cfg(target_os = "linux")]
         super::linux::mark(parent);
         let mut command = Command::new(program);
         if let Err(error) = setup.apply().and_then(|()| Sandbox::enter_if_passed(&mut command)) {
             return report_not_started(&error);
         }
-        report_not_started(&exec_program(command.args(args)))
+
+        let error = exec_program(command.args(args));
+        report_not_started(&error)
     }
 
     /// Executes the program. A recently written file is busy while another thread of the node is
@@ -311,6 +336,7 @@ mod unix {
             }
             thread::sleep(RETRY_INTERVAL);
         }
+
         command.exec()
     }
 
@@ -320,17 +346,21 @@ mod unix {
         let params = serde_json::json!({ "error": error.to_string() });
         let message =
             serde_json::json!({ "jsonrpc": "2.0", "method": NOT_STARTED, "params": params });
+
         let _node_gone = writeln!(io::stdout(), "{message}");
         ExitCode::from(CANNOT_RUN)
     }
 
+    /// Tracks the node's process groups and containers, and kills them when the node dies.
     fn watch() -> ExitCode {
         /// Capacity of the queue of input lines. The node blocks while the queue is full.
         const QUEUE_CAPACITY: usize = 64;
 
         let node = parent_id();
+
+        // A thread reads the input, so that the loop below can wait with a timeout. The thread is
+        // detached, and ends when the input does.
         let (sender, lines) = mpsc::sync_channel(QUEUE_CAPACITY);
-        // The thread is detached, and ends when the input does.
         drop(thread::spawn(move || {
             for line in io::stdin().lock().lines().map_while(Result::ok) {
                 if sender.send(line).is_err() {
@@ -338,6 +368,7 @@ mod unix {
                 }
             }
         }));
+
         let mut groups = BTreeMap::new();
         let mut containers = BTreeMap::new();
         loop {
@@ -347,17 +378,32 @@ mod unix {
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => break,
             }
-            let now = clock::uptime();
-            let expired =
-                groups.iter().filter(|(_, until)| until.is_some_and(|until| until <= now));
-            kill(node, &expired.map(|(group, _)| *group).collect::<Vec<_>>());
-            groups.retain(|_, until| until.is_none_or(|until| until > now));
+            kill_expired(node, &mut groups);
         }
+
+        // The input has ended, which means that the node is gone.
         kill(node, &groups.into_keys().collect::<Vec<_>>());
         for (name, socket) in containers {
             let _ended_already = post(Path::new(&socket), &name, "kill");
         }
+
         ExitCode::SUCCESS
+    }
+
+    /// Kills the groups whose leases have ended, and removes them from `groups`.
+    fn kill_expired(node: u32, groups: &mut Groups) {
+        let now = clock::uptime();
+        let mut expired = Vec::new();
+        for (&group, lease_end) in groups.iter() {
+            if lease_end.is_some_and(|end| end <= now) {
+                expired.push(group);
+            }
+        }
+
+        kill(node, &expired);
+        for group in &expired {
+            groups.remove(group);
+        }
     }
 
     /// Receives the next line; times out when a lease may have ended.
@@ -372,14 +418,20 @@ mod unix {
         let Some(earliest_expiry) = groups.values().flatten().min() else {
             return lines.recv().map_err(|_ended| RecvTimeoutError::Disconnected);
         };
-        lines.recv_timeout(earliest_expiry.saturating_sub(clock::uptime()).min(MAX_WAIT))
+
+        let time_left = earliest_expiry.saturating_sub(clock::uptime());
+        lines.recv_timeout(time_left.min(MAX_WAIT))
     }
 
     /// Applies a line `+ID`, `+ID MILLISECONDS` or `-ID` to `groups`.
     fn apply_group_line(line: &str, groups: &mut Groups) {
         let Some((sign, rest)) = line.split_at_checked(1) else { return };
-        let (id, until) = rest.split_once(' ').map_or((rest, None), |(id, ms)| (id, Some(ms)));
-        let until = until.map(|ms| Duration::from_millis(ms.parse().unwrap_or(0)));
+        let (id, until) = match rest.split_once(' ') {
+            // A lease with an unreadable end counts as expired.
+            Some((id, ms)) => (id, Some(Duration::from_millis(ms.parse().unwrap_or(0)))),
+            None => (rest, None),
+        };
+
         match (sign, id.parse::<i32>()) {
             ("+", Ok(group)) => {
                 groups.insert(group, until);
@@ -408,19 +460,25 @@ mod unix {
 
         let mut engine = UnixStream::connect(socket)?;
         engine.set_read_timeout(Some(TIMEOUT))?;
+
         let head = "Host: localhost\r\nContent-Length: 0\r\nConnection: close\r\n\r\n";
-        engine
-            .write_all(format!("POST /containers/{name}/{action} HTTP/1.1\r\n{head}").as_bytes())?;
+        let request = format!("POST /containers/{name}/{action} HTTP/1.1\r\n{head}");
+        engine.write_all(request.as_bytes())?;
         engine.read_exact(&mut [0])
     }
 
     /// Kills process groups of the process `node`, and their daemons.
     #[cfg_attr(not(target_os = "linux"), expect(unused_variables, reason = "only Linux has marks"))]
     fn kill(node: u32, groups: &[i32]) {
-        // The ids 0 and 1 would address the guard's own group, or all processes.
-        for group in groups.iter().copied().filter(|group| *group > 1).filter_map(Pid::from_raw) {
-            let _gone_already = kill_process_group(group, Signal::KILL);
+        for &group in groups {
+            // The ids 0 and 1 would address the guard's own group, or all processes.
+            if group > 1
+                && let Some(id) = Pid::from_raw(group)
+            {
+                let _gone_already = kill_process_group(id, Signal::KILL);
+            }
         }
+
         #[cfg(target_os = "linux")]
         super::daemons::kill_daemons(node, groups);
     }

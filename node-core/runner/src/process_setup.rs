@@ -1,4 +1,8 @@
-//! Properties that the [guard](crate::process_guard) gives its process before it executes a program.
+//! Priority, terminal and CPU limit of a program's process.
+//!
+//! The node starts each program through the [guard](crate::process_guard), a helper executable. It
+//! passes the setup as command-line options. The guard applies them to its own process, and then
+//! executes the program.
 
 #[cfg(unix)]
 use std::{ffi::OsString, io, iter::Peekable};
@@ -21,7 +25,7 @@ const OOM_SCORE_ADJUSTMENT: &str = "500";
 /// Setup of the process of a program, which all its children inherit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ProcessSetup {
-    /// The program yields the CPU to others, and is killed first if the machine runs out of memory.
+    /// The program yields the CPU to others, and is killed first if memory runs out.
     pub(crate) has_low_priority: bool,
     /// The program leads a session, whose controlling terminal is its standard input.
     pub(crate) has_terminal: bool,
@@ -33,12 +37,18 @@ pub(crate) struct ProcessSetup {
 impl ProcessSetup {
     /// Returns the options of the guard for this setup.
     pub(crate) fn options(self) -> impl Iterator<Item = String> {
-        let options = [
-            self.has_low_priority.then(|| "--low-priority".to_owned()),
-            self.has_terminal.then(|| "--terminal".to_owned()),
-            self.cpu_percent.map(|percent| format!("--cpu={percent}")),
-        ];
-        options.into_iter().flatten()
+        let mut options = Vec::new();
+        if self.has_low_priority {
+            options.push("--low-priority".to_owned());
+        }
+        if self.has_terminal {
+            options.push("--terminal".to_owned());
+        }
+        if let Some(percent) = self.cpu_percent {
+            options.push(format!("--cpu={percent}"));
+        }
+
+        options.into_iter()
     }
 
     /// Reads the options before the path of the program; `None` if an option is unknown.
@@ -48,9 +58,13 @@ impl ProcessSetup {
             match option.to_str()? {
                 "--low-priority" => setup.has_low_priority = true,
                 "--terminal" => setup.has_terminal = true,
-                option => setup.cpu_percent = Some(option.strip_prefix("--cpu=")?.parse().ok()?),
+                other => {
+                    let percent = other.strip_prefix("--cpu=")?;
+                    setup.cpu_percent = Some(percent.parse().ok()?);
+                }
             }
         }
+
         Some(setup)
     }
 
@@ -59,16 +73,19 @@ impl ProcessSetup {
         if let Some(percent) = self.cpu_percent {
             cpu_limit::enter_scope(percent)?;
         }
+
         if self.has_terminal {
             setsid()?;
             ioctl_tiocsctty(io::stdin())?;
         }
+
         if self.has_low_priority {
             // A program is useful at the normal priority too, so failures are ignored.
             let _unchanged = nice(NICE_INCREMENT);
             #[cfg(target_os = "linux")]
             let _unadjusted = std::fs::write("/proc/self/oom_score_adj", OOM_SCORE_ADJUSTMENT);
         }
+
         Ok(())
     }
 }

@@ -1,4 +1,4 @@
-//! Result of the check of a requirement.
+//! Result of checking a requirement: a program, folder or image that an agent needs.
 
 use std::time::Duration;
 

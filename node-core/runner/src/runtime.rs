@@ -13,11 +13,11 @@
 //!
 //! 1. [`lifecycle`], [`process`], [`workload`], [`handoff`] and [`exec`] know no instance.
 //! 2. [`instance`] has the identity, the limits and the orders of one run, and knows no runtime.
-//! 3. [`mailbox`], [`resources`] and [`supervisor`] serve both programs and containers, and [`data`]
-//!    snapshots and restores their [`folders`].
+//! 3. [`mailbox`], [`resources`] and [`supervisor`] serve both programs and containers, and
+//!    [`data`] snapshots and restores their [`folders`].
 //! 4. The runtimes.
-//! 5. [`agent`] joins an instance with its runtime, [`table`] lists these pairs, and [`launch`] runs
-//!    them.
+//! 5. [`agent`] joins an instance with its runtime, [`table`] lists these pairs, and [`launch`]
+//!    runs them.
 
 pub(crate) mod agent;
 pub(crate) mod builtin;

@@ -1,9 +1,9 @@
-//! Sandbox of a confined program, which the [guard](crate::process_guard) enters before it executes the
-//! program.
+//! Sandbox of a confined program, which the [guard](crate::process_guard) enters before it executes
+//! the program.
 //!
 //! The node describes the sandbox in the environment of the guard. The variables of the program
-//! travel there under a prefix, because one such as `LD_PRELOAD` would otherwise run code in the
-//! guard before the sandbox exists.
+//! travel there under a prefix, because a variable such as `LD_PRELOAD` would otherwise run code in
+//! the guard before the sandbox exists.
 
 #[cfg(all(target_os = "linux", target_pointer_width = "64"))]
 mod linux;
@@ -49,13 +49,17 @@ mod unix {
     impl Sandbox {
         /// Passes the sandbox to the command of a guard, whose environment must be complete.
         pub(crate) fn pass_to(&self, guard: &mut Command) {
-            let with_prefix = |(name, value): (&OsStr, Option<&OsStr>)| {
+            let mut variables = Vec::new();
+            for (name, value) in guard.get_envs() {
+                // A variable without a value has been removed from the command.
+                let Some(value) = value else { continue };
+
                 let mut prefixed_name = OsString::from(VARIABLE);
                 prefixed_name.push(name);
-                Some((prefixed_name, value?.to_owned()))
-            };
-            let variables: Vec<_> = guard.get_envs().filter_map(with_prefix).collect();
+                variables.push((prefixed_name, value.to_owned()));
+            }
             guard.env_clear().envs(variables);
+
             for (prefix, paths) in [(READ, &self.read), (WRITE, &self.write)] {
                 for (index, path) in paths.iter().enumerate() {
                     guard.env(format!("{prefix}{index}"), path);
@@ -66,13 +70,12 @@ mod unix {
         /// Confines this process if the node has passed a sandbox, and gives `program` its
         /// variables. After an error the program must not be executed.
         pub(crate) fn enter_if_passed(program: &mut Command) -> io::Result<()> {
-            let paths = |prefix: &str| -> Vec<PathBuf> {
-                variables_after(prefix).into_iter().map(|(_, path)| path.into()).collect()
-            };
-            let sandbox = Self { read: paths(READ), write: paths(WRITE) };
+            let sandbox = Self { read: paths_after(READ), write: paths_after(WRITE) };
+            // Every sandbox has paths for writing, so without them none was passed.
             if sandbox.write.is_empty() {
                 return Ok(());
             }
+
             program.env_clear().envs(variables_after(VARIABLE));
             #[cfg(all(target_os = "linux", target_pointer_width = "64"))]
             return super::linux::enter(&sandbox);
@@ -81,12 +84,19 @@ mod unix {
         }
     }
 
+    /// Returns the paths in the variables of this process that begin with `prefix`.
+    fn paths_after(prefix: &str) -> Vec<PathBuf> {
+        variables_after(prefix).into_iter().map(|(_, path)| path.into()).collect()
+    }
+
     /// Returns the variables of this process that begin with `prefix`, without the prefix.
     fn variables_after(prefix: &str) -> Vec<(OsString, OsString)> {
-        let without_prefix = |(name, value): (OsString, OsString)| {
-            let rest = name.as_bytes().strip_prefix(prefix.as_bytes())?;
-            Some((OsStr::from_bytes(rest).to_owned(), value))
-        };
-        env::vars_os().filter_map(without_prefix).collect()
+        let mut variables = Vec::new();
+        for (name, value) in env::vars_os() {
+            if let Some(rest) = name.as_bytes().strip_prefix(prefix.as_bytes()) {
+                variables.push((OsStr::from_bytes(rest).to_owned(), value));
+            }
+        }
+        variables
     }
 }

@@ -1,4 +1,8 @@
-//! Masking of secrets in the output of agents.
+//! Masking of secrets in the output of agents and jobs.
+//!
+//! A program may print a secret that it was given, and its output is shown to people who may not
+//! see that secret. `SecretMask` hides the values in the lines of a log. `StreamMask` does the same
+//! for the output of a job, which arrives in arbitrary pieces.
 
 use std::{io, sync::Arc};
 
@@ -20,37 +24,42 @@ impl SecretMask {
 
     /// Creates a mask. Logs consist of lines, so a value of several lines is masked line by line.
     pub(super) fn new(secrets: &[(SecretName, SecretValue)]) -> Self {
-        let lines = secrets.iter().flat_map(|(_, value)| value.reveal().split(['\r', '\n']));
-        let lines = lines.filter(|line| line.len() >= Self::MIN_LEN);
-        let mut lines: Vec<_> =
-            lines.filter_map(|line| SecretValue::new(line.to_owned()).ok()).collect();
+        let mut lines: Vec<_> = secrets
+            .iter()
+            .flat_map(|(_, value)| value.reveal().split(['\r', '\n']))
+            .filter(|line| line.len() >= Self::MIN_LEN)
+            .filter_map(|line| SecretValue::new(line.to_owned()).ok())
+            .collect();
+
         lines.sort_by_key(|line| std::cmp::Reverse(line.reveal().len()));
         Self { lines: lines.into() }
     }
 
     /// Masks all secrets in `text`.
-    pub(super) fn apply(&self, text: String) -> String {
-        self.lines.iter().fold(text, |text, line| {
+    pub(super) fn apply(&self, mut text: String) -> String {
+        for line in self.lines.iter() {
+            // `replace` would copy the text even without a match.
             if text.contains(line.reveal()) {
-                text.replace(line.reveal(), Self::MASK)
-            } else {
-                text
+                text = text.replace(line.reveal(), Self::MASK);
             }
-        })
+        }
+        text
     }
 
     /// Masks all secrets in an unfinished text, including the first part of a secret at the end of
     /// the text.
     pub(super) fn apply_to_start(&self, text: String) -> String {
         let mut text = self.apply(text);
-        // Ignores the replacement characters that stand for a UTF-8 sequence that is cut off at the
-        // end.
+
+        // A UTF-8 sequence that is cut off at the end appears as replacement characters, which
+        // would keep the beginning of a secret from matching.
         let trimmed_text = text.trim_end_matches(char::REPLACEMENT_CHARACTER);
         let prefix_len = self
             .lines
             .iter()
             .filter_map(|line| secret_prefix_len(trimmed_text, line.reveal()))
             .max();
+
         if let Some(length) = prefix_len {
             let end = trimmed_text.len() - length;
             text.truncate(end);
@@ -81,42 +90,57 @@ impl StreamMask {
         mask: &SecretMask,
         seal: impl Fn(&SecretValue) -> io::Result<Vec<u8>>,
     ) -> io::Result<Self> {
-        let replacements = mask.lines.iter().map(|line| Ok((line.clone(), seal(line)?)));
-        Ok(Self { replacements: replacements.collect::<io::Result<_>>()?, rest: Vec::new() })
+        let mut replacements = Vec::new();
+        for line in mask.lines.iter() {
+            replacements.push((line.clone(), seal(line)?));
+        }
+        Ok(Self { replacements, rest: Vec::new() })
     }
 
     /// Masks the next bytes of the stream. Bytes that may be the beginning of a secret are held
-    /// back until a later call, at the latest the one with `is_end`.
+    /// back until a later call, at the latest until the call with `is_end`.
     pub(super) fn apply(&mut self, bytes: &[u8], is_end: bool) -> Vec<u8> {
         if self.replacements.is_empty() {
             return bytes.to_vec();
         }
+
         self.rest.extend(bytes);
-        let secrets = || {
-            self.replacements
-                .iter()
-                .map(|(line, replacement)| (line.reveal().as_bytes(), replacement))
-        };
         let mut output = Vec::new();
-        let mut rest = &self.rest[..];
+        let mut rest = self.rest.as_slice();
         while let Some((first, tail)) = rest.split_first() {
-            let may_continue =
-                |secret: &[u8]| secret.len() > rest.len() && secret.starts_with(rest);
-            if !is_end && secrets().any(|(secret, _)| may_continue(secret)) {
+            if !is_end && self.is_unfinished_secret(rest) {
                 break;
             }
-            let found = secrets()
-                .find_map(|(secret, replacement)| Some((replacement, rest.strip_prefix(secret)?)));
-            if let Some((replacement, tail)) = found {
-                output.extend(replacement);
-                rest = tail;
+
+            if let Some((replacement, after_secret)) = self.strip_secret(rest) {
+                output.extend_from_slice(replacement);
+                rest = after_secret;
             } else {
                 output.push(*first);
                 rest = tail;
             }
         }
+
         self.rest = rest.to_vec();
         output
+    }
+
+    /// Returns `true` if more input could complete `bytes` to a secret.
+    fn is_unfinished_secret(&self, bytes: &[u8]) -> bool {
+        self.replacements.iter().any(|(line, _)| {
+            let secret = line.reveal().as_bytes();
+            secret.len() > bytes.len() && secret.starts_with(bytes)
+        })
+    }
+
+    /// If `bytes` begin with a secret, returns its replacement and the bytes after the secret.
+    fn strip_secret<'a>(&'a self, bytes: &'a [u8]) -> Option<(&'a [u8], &'a [u8])> {
+        for (line, replacement) in &self.replacements {
+            if let Some(after_secret) = bytes.strip_prefix(line.reveal().as_bytes()) {
+                return Some((replacement.as_slice(), after_secret));
+            }
+        }
+        None
     }
 }
 

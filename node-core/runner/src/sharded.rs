@@ -39,7 +39,8 @@ impl<S> Sharded<S> {
         reason = "the index is below SHARDS, which any usize holds"
     )]
     pub fn shard_for(&self, name: &Name) -> &S {
-        &self.shards[(self.hasher.hash_one(name) % SHARDS as u64) as usize].0
+        let index = self.hasher.hash_one(name) % SHARDS as u64;
+        &self.shards[index as usize].0
     }
 
     /// Returns all shards.

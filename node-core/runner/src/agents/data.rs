@@ -1,4 +1,9 @@
 //! Operations on the data of agents that need no running instance.
+//!
+//! The node's state machine decides what happens to an agent's data folder, and these methods carry
+//! it out. The *catalog* of an agent lists the snapshots and the folder that this node has. A
+//! folder is *open* from the start of a run until the snapshot after its end, and its *holder* is
+//! the node that used it last. A *replacement* exchanges the folder's files, as a restore does.
 
 use std::{io, sync::Arc};
 
@@ -40,18 +45,22 @@ impl Host {
         }
     }
 
-    /// Performs an operation on the data of an agent, and emits [`HostEvent::Data`](crate::HostEvent::Data).
+    /// Performs an operation on the data of an agent, and emits
+    /// [`HostEvent::Data`](crate::HostEvent::Data).
     pub async fn operate_on_data(&self, name: Name, operation: DataOperation) {
         let host = &self.inner;
         let agent = name.clone();
+
+        // Operations with an outcome of their own report it and return. The others report `Done`.
         let result = match operation {
             DataOperation::Fetch { snapshot, sources, is_standby } => {
                 return host.fetch(&name, &snapshot, &sources, is_standby).await;
             }
             DataOperation::Close(holder) => {
-                let result = self.close_folder(&name, holder).await;
-                let outcome =
-                    result.unwrap_or_else(|error| DataOutcome::SnapshotFailed(error.to_string()));
+                let outcome = match self.close_folder(&name, holder).await {
+                    Ok(outcome) => outcome,
+                    Err(error) => DataOutcome::SnapshotFailed(error.to_string()),
+                };
                 return host.report_data(&name, outcome).await;
             }
             DataOperation::Replace(replacement, step) => {
@@ -62,15 +71,18 @@ impl Host {
                         self.apply_replacement(agent, base, replacement).await
                     }
                 };
+
                 let failure = result.err().map(|error| error.to_string());
                 return host.report_data(&name, DataOutcome::ReplacementStep { id, failure }).await;
             }
             DataOperation::AbandonReplacement(id) => {
-                let abandon = host.on_disk(move |folders| {
-                    let result = folders.unstage(&agent);
-                    folders.update(&agent, |catalog| catalog.abandon_replacement(id)).and(result)
-                });
-                abandon.await
+                host.on_disk(move |folders| {
+                    // The catalog is updated even if the staged files cannot be removed.
+                    let unstaged = folders.unstage(&agent);
+                    folders.update(&agent, |catalog| catalog.abandon_replacement(id))?;
+                    unstaged
+                })
+                .await
             }
             DataOperation::RecordHolder(holder) => {
                 host.update_catalog(agent, |catalog| catalog.record_holder(holder)).await
@@ -95,6 +107,7 @@ impl Host {
             }
             DataOperation::EndStandby => host.on_disk(move |folders| folders.unstage(&agent)).await,
         };
+
         if let Err(error) = result {
             tracing::warn!(agent = %name, %error, "data operation failed; retrying");
         }
@@ -113,11 +126,13 @@ impl Host {
         }
 
         // The task outlives a caller that gives up, so that no program stays paused.
-        let (host, name) = (self.clone(), name.clone());
+        let host = self.clone();
+        let name = name.clone();
         let (sender, result) = oneshot::channel();
         self.inner.tasks.spawn(async move {
-            drop(sender.send(host.snapshot_folder(&name).await));
+            let _caller_gone = sender.send(host.snapshot_folder(&name).await);
         });
+
         result.await.map_err(io::Error::other)?
     }
 
@@ -143,6 +158,7 @@ impl Host {
         }
     }
 
+    /// Snapshots a closed folder directly, and an open folder through its running instance.
     async fn snapshot_folder(&self, name: &Name) -> io::Result<()> {
         let host = &self.inner;
         let agent = name.clone();
@@ -154,6 +170,7 @@ impl Host {
         if !tree::CAN_PAUSE {
             return Err(io::Error::other("this system takes snapshots only of stopped agents"));
         }
+
         let not_closed = || io::Error::other("the snapshot after its last run is missing");
         let agent = self.table.latest(name).ok_or_else(not_closed)?;
         let folder = agent.folder.as_ref().ok_or_else(not_closed)?;
@@ -178,6 +195,7 @@ impl Host {
         Ok(())
     }
 
+    /// Fetches and stages the new files of a replacement, while the agent may still run.
     async fn prepare_replacement(&self, name: Name, replacement: Replacement) -> io::Result<()> {
         let Replacement { id, content, sources, .. } = replacement.clone();
         let host = &self.inner;
@@ -185,6 +203,8 @@ impl Host {
 
         let agent = name.clone();
         host.on_disk(move |folders| folders.check_replaceable(&agent)).await?;
+
+        // Verifying marks damaged objects as missing, so that the fetch replaces them.
         let agent = name.clone();
         host.on_disk(move |folders| folders.verify(&agent, content)).await?;
         let result = host.programs.agent_api.fetch(content, sources).await;
@@ -212,14 +232,17 @@ impl Host {
             recreate_volume(grant).await?;
         }
 
-        let folder = self.catalog(name).folder.clone();
-        if let Some(folder) = folder.filter(|folder| folder.is_open() && !deleted.is_empty()) {
+        if !deleted.is_empty()
+            && let Some(folder) = self.catalog(name).folder.clone()
+            && folder.is_open()
+        {
             let outcome = self.close_folder(name, folder.holder).await?;
             self.inner.report_data(name, outcome).await;
         }
         Ok(())
     }
 
+    /// Makes the prepared files the agent's data, in place of the data that `base` describes.
     async fn apply_replacement(
         &self,
         name: Name,
@@ -227,6 +250,7 @@ impl Host {
         replacement: Box<Replacement>,
     ) -> io::Result<()> {
         let _guard = self.inner.programs.folders.guard();
+
         // Fetches the replaced snapshot, so that the history on this node has both. A failure is
         // tolerated, because damage to that snapshot may be the reason for the restore.
         if let Some(parent) = &base.snapshot

@@ -1,4 +1,8 @@
-//! Commands in running agents.
+//! Runs a person's command inside a running agent, for `covey exec`.
+//!
+//! For a container, the engine runs the command. For a program, the host starts a second process
+//! with the program's folder, variables and confinement. In both cases the caller gets a pair of
+//! channels for the input and the output.
 
 use std::{io, sync::Arc};
 
@@ -40,6 +44,7 @@ impl Host {
         {
             return Ok((agent.instance.epoch, spec));
         }
+
         Err(NO_PROCESS.to_owned())
     }
 
@@ -100,14 +105,15 @@ async fn run_and_report(exec: PreparedExec, output: mpsc::Sender<ExecOutput>) {
             ExecOutput::Exit { status: CANNOT_RUN }
         }
     };
+
     let _reader_gone = output.send(last_output).await;
 }
 
-/// Command beside a program, before its start.
+/// Command that is about to start next to the program of an agent.
 struct ProgramExec {
     agent: Arc<RunningAgent>,
     environment: Arc<ExecEnvironment>,
-    /// Shows the end of the instance.
+    /// Changes to `None` when the instance ends.
     current_environment: watch::Receiver<Option<Arc<ExecEnvironment>>>,
     command: ExecCommand,
     input: mpsc::Receiver<ExecInput>,
@@ -139,9 +145,10 @@ impl ProgramExec {
             () = process.drain() => {}
             () = output.closed() => {}
         }
-        Ok(match status.filter(|_| has_exited) {
-            Some(status) => ExecOutput::Exit { status },
-            None => ExecOutput::aborted("the agent has ended"),
-        })
+
+        match status {
+            Some(status) if has_exited => Ok(ExecOutput::Exit { status }),
+            _ => Ok(ExecOutput::aborted("the agent has ended")),
+        }
     }
 }

@@ -1,4 +1,10 @@
 //! State hand-off of agents: exports, restores and merges their state.
+//!
+//! In a *hand-off*, an agent moves to another node together with its state. The old instance is
+//! suspended: new calls wait, calls in progress finish, and the state is exported. The new instance
+//! restores that state before it accepts calls. A running instance also exports *checkpoints*, from
+//! which the agent can continue after a crash. For an agent with a data folder, snapshots of the
+//! folder take the place of the exported state.
 
 use std::{sync::Arc, time::Duration};
 
@@ -22,20 +28,23 @@ const NO_STATE: &str = "an endpoint has no state";
 
 /// Result of offering a state to merge.
 enum MergeOfferResult {
+    /// This kind of agent cannot merge states.
     Ignored,
+    /// The offer went to the program's mailbox, which queued or rejected it.
     Delivered(Result<PendingMerge, LocalCallError>),
 }
 
 impl MergeOfferResult {
     async fn wait_for_result(self) -> Result<(), String> {
-        match self {
-            Self::Ignored => Err("this kind of agent cannot merge states".to_owned()),
-            Self::Delivered(pending_merge) => {
-                match pending_merge.map_err(|error| error.to_string())?.await {
-                    Ok(result) => result.map(drop).map_err(|error| error.to_string()),
-                    Err(_ended) => Err(LocalCallError::Crashed.to_string()),
-                }
-            }
+        let pending_merge = match self {
+            Self::Ignored => return Err("this kind of agent cannot merge states".to_owned()),
+            Self::Delivered(delivery) => delivery.map_err(|error| error.to_string())?,
+        };
+
+        match pending_merge.await {
+            Ok(Ok(_)) => Ok(()),
+            Ok(Err(error)) => Err(error.to_string()),
+            Err(_ended) => Err(LocalCallError::Crashed.to_string()),
         }
     }
 }
@@ -74,6 +83,7 @@ pub(super) async fn suspend(host: Arc<HostInner>, agent: Arc<RunningAgent>) {
     if let Some(folder) = &agent.folder {
         return folder.hand_over(instance);
     }
+
     let Some(handoff) = &instance.handoff else { return };
     if let Some(result) = hold_and_export(&agent, handoff).await {
         let name = instance.name.clone();
@@ -89,6 +99,8 @@ pub(super) async fn merge(agent: Arc<RunningAgent>, state: AgentState) {
     let instance = &agent.instance;
     let Some(handoff) = &instance.handoff else { return };
     let deadline = Instant::now() + Duration::from_millis(instance.limits.handle_ms);
+
+    // If the agent is suspended between the admission and the delivery, the offer waits again.
     let result = loop {
         if let Err(error) = handoff.admit(deadline).await {
             break Err(error.to_string());
@@ -97,6 +109,7 @@ pub(super) async fn merge(agent: Arc<RunningAgent>, state: AgentState) {
             break offer.wait_for_result().await;
         }
     };
+
     if let Err(reason) = result {
         tracing::debug!(agent = %instance.name, reason, "agent did not merge a state");
     }
@@ -110,6 +123,7 @@ pub(super) async fn stop(host: Arc<HostInner>, agent: Arc<RunningAgent>, grace: 
         // has ended.
         return instance.stop(grace);
     }
+
     let deadline = Instant::now() + grace;
     if let Some(handoff) = &instance.handoff
         && handoff.is_open()
@@ -119,6 +133,7 @@ pub(super) async fn stop(host: Arc<HostInner>, agent: Arc<RunningAgent>, grace: 
         let epoch = instance.epoch;
         host.emit(HostEvent::Snapshot { name, epoch, state }).await;
     }
+
     instance.stop(deadline.saturating_duration_since(Instant::now()));
 }
 
@@ -136,45 +151,58 @@ async fn restore_and_checkpoint(host: &HostInner, agent: &RunningAgent) {
     if let Some(folder) = &agent.folder {
         return follow_folder(host, instance, folder, handoff).await;
     }
+
     let name = instance.name.clone();
     let epoch = instance.epoch;
     handoff.ready().await;
     host.emit(HostEvent::Warm { name: name.clone(), epoch }).await;
+
+    // The node answers `Warm` with the state to begin with, if there is one.
     if let Some(state) = handoff.wait_for_state().await
         && let Err(error) = agent.restore(&state).await
     {
         let error = format!("its state could not be restored: {error}");
         return instance.kill(ExitReason::NotStarted { error });
     }
+
     if !handoff.open() {
         return;
     }
-    host.emit(HostEvent::Started { name: name.clone(), epoch }).await;
+    host.emit(HostEvent::Started { name, epoch }).await;
+
+    export_checkpoints(host, agent, handoff).await;
+}
+
+/// Exports the state after each interval in which the agent has handled a message. Never returns.
+async fn export_checkpoints(host: &HostInner, agent: &RunningAgent, handoff: &HandOffState) {
+    let instance = &agent.instance;
+    let name = &instance.name;
+    let epoch = instance.epoch;
     let mut checkpointed_count = 0;
+
     loop {
         sleep(handoff.checkpoint_interval).await;
         let completed_count = handoff.completed_messages(|| instance.pending_messages());
         if completed_count == checkpointed_count || !handoff.is_open() {
             continue;
         }
+
         match agent.snapshot().await {
             // The agent was suspended meanwhile. The export of the suspension or of the stop
             // supersedes this checkpoint.
-            Ok(_) if !handoff.is_open() => {}
+            Ok(_) if !handoff.is_open() => continue,
             Ok(state) if state.len() <= AgentState::MAX_LEN => {
-                checkpointed_count = completed_count;
                 host.emit(HostEvent::Snapshot { name: name.clone(), epoch, state }).await;
             }
             Ok(state) => {
                 let bytes = state.len();
                 tracing::warn!(agent = %name, bytes, "state is too large to be copied");
-                checkpointed_count = completed_count;
             }
-            Err(error) => {
-                tracing::warn!(agent = %name, error, "agent exported no state");
-                checkpointed_count = completed_count;
-            }
+            Err(error) => tracing::warn!(agent = %name, error, "agent exported no state"),
         }
+
+        // A failed export is tried again only after the agent has handled another message.
+        checkpointed_count = completed_count;
     }
 }
 
@@ -188,11 +216,13 @@ async fn hold_and_export(
         return Some(Err("the agent accepts no calls".to_owned()));
     };
 
-    let state = async {
+    let export_when_idle = async {
         loop {
+            // Subscribing before the check ensures that the end of the last call is not missed.
             let idle = handoff.idle.notified();
             tokio::pin!(idle);
             idle.as_mut().enable();
+
             if agent.instance.pending_messages() == 0 {
                 break;
             }
@@ -200,8 +230,9 @@ async fn hold_and_export(
         }
         agent.snapshot().await
     };
+
     tokio::select! {
-        state = state => handoff.is_current(generation).then_some(state),
+        state = export_when_idle => if handoff.is_current(generation) { Some(state) } else { None },
         () = agent.instance.ended() => None,
     }
 }

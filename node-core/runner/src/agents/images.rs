@@ -1,4 +1,4 @@
-//! Images of the agents on this node.
+//! Access to the container images on this node.
 
 use covey_types::Name;
 
@@ -10,7 +10,7 @@ impl Host {
     ///
     /// # Errors
     ///
-    /// There is no engine.
+    /// No container engine is available.
     pub async fn images(&self, agent: Option<&Name>) -> Result<ImageStore, ImageError> {
         let log = agent.map(|name| self.inner.logs.open(name));
         ImageStore::connect(&self.inner.programs, log).await

@@ -1,6 +1,9 @@
-//! Access to leftovers: former working folders, and the stashes of data folders.
+//! Access to *leftovers*: files that the node has set aside instead of deleting them.
+//!
+//! A leftover is either the former working folder of an agent or a job, or a *stash*, which holds
+//! the files of a data folder that snapshots exclude. A person can list, fetch and delete both.
 
-use std::io;
+use std::{io, sync::Arc};
 
 use covey_types::{ContentId, Name, agent::DataOutcome};
 
@@ -57,10 +60,8 @@ impl Host {
         };
         self.inner.programs.folders.remove_stash(&name, &leftover.path)?;
 
-        let host = self.clone();
-        self.inner
-            .tasks
-            .spawn(async move { host.inner.report_data(&name, DataOutcome::Done).await });
+        let host = Arc::clone(&self.inner);
+        self.inner.tasks.spawn(async move { host.report_data(&name, DataOutcome::Done).await });
         Ok(())
     }
 }

@@ -1,4 +1,8 @@
 //! Metrics of the agents on this node.
+//!
+//! Each instance has a meter that counts its calls and holds its latest CPU and memory usage. The
+//! node reads the meters through these methods. A *project* is a stack: an agent whose containers,
+//! its *services*, come from a compose file.
 
 use std::collections::BTreeMap;
 
@@ -41,23 +45,29 @@ impl Host {
     /// latencies that were recorded since the last such call.
     #[must_use]
     pub fn measure(&self, with_latency: bool) -> Vec<AgentMeasure> {
-        let measure_instance = |instance: &Instance| {
-            let (calls, failed) = instance.meter.counts();
-            AgentMeasure {
-                name: instance.name.clone(),
-                epoch: instance.epoch,
-                kind: instance.kind,
-                accepts_calls: !instance.accepts_no_messages || instance.kind == AgentKind::Mcp,
-                mailbox: (instance.pending_messages(), instance.limits.mailbox),
-                calls,
-                failed,
-                crashes: self.inner.exits.count(&instance.name),
-                cpu_us_per_s: instance.meter.cpu_us_per_s(),
-                memory_kib: instance.meter.memory_kib(),
-                latency: with_latency.then(|| instance.meter.take_latency()).flatten(),
-            }
-        };
-        self.table.all().iter().map(|agent| measure_instance(&agent.instance)).collect()
+        self.table
+            .all()
+            .iter()
+            .map(|agent| self.measure_instance(&agent.instance, with_latency))
+            .collect()
+    }
+
+    fn measure_instance(&self, instance: &Instance, with_latency: bool) -> AgentMeasure {
+        let (calls, failed) = instance.meter.counts();
+
+        AgentMeasure {
+            name: instance.name.clone(),
+            epoch: instance.epoch,
+            kind: instance.kind,
+            accepts_calls: !instance.accepts_no_messages || instance.kind == AgentKind::Mcp,
+            mailbox: (instance.pending_messages(), instance.limits.mailbox),
+            calls,
+            failed,
+            crashes: self.inner.exits.count(&instance.name),
+            cpu_us_per_s: instance.meter.cpu_us_per_s(),
+            memory_kib: instance.meter.memory_kib(),
+            latency: if with_latency { instance.meter.take_latency() } else { None },
+        }
     }
 
     /// Returns the usage of the jobs on this node since the last call, by name. Blocks to read the
@@ -77,20 +87,22 @@ impl Host {
     /// Returns the health of each instance of a project on this node that is past its preparation.
     #[must_use]
     pub fn project_health(&self) -> Vec<(Name, Epoch, ProjectHealth)> {
-        let instances = self.table.all();
-        let health = Instance::project_health;
-        instances
-            .iter()
-            .map(|agent| &agent.instance)
-            .filter_map(|instance| Some((instance.name.clone(), instance.epoch, health(instance)?)))
-            .collect()
+        let mut projects = Vec::new();
+        for agent in self.table.all() {
+            let instance = &agent.instance;
+            if let Some(health) = instance.project_health() {
+                projects.push((instance.name.clone(), instance.epoch, health));
+            }
+        }
+
+        projects
     }
 
     /// Returns the status of each service of a project on this node; empty until its containers
     /// exist, and for other agents.
     #[must_use]
     pub fn services(&self, name: &Name) -> BTreeMap<String, ServiceStatus> {
-        let agent = self.table.latest(name);
-        agent.and_then(|agent| Some(agent.instance.project()?.statuses())).unwrap_or_default()
+        let Some(agent) = self.table.latest(name) else { return BTreeMap::new() };
+        agent.instance.project().map(|project| project.statuses()).unwrap_or_default()
     }
 }

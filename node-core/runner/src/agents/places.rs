@@ -1,6 +1,10 @@
-//! Data that stays where it is on this computer, and access to files that the node's user cannot read.
+//! Data that stays where it is on this computer, and files that the node's user cannot read.
 //!
-//! These methods have the rights of the container engine. The caller checks who asks.
+//! A *place* is a bind mount or a volume outside the node's own folder in which a stack keeps data.
+//! A *grant* is the permission to use a place. A new grant is only an *offer*, until a start of the
+//! stack adopts it.
+//!
+//! These methods have the rights of the container engine, so the caller must authorize the request.
 
 use std::{collections::BTreeMap, io, path::Path, sync::Arc};
 
@@ -20,8 +24,8 @@ impl Host {
     /// Lets the stack `name` keep the data mounts of `project` where they are: its bind mounts, and
     /// the volumes that the engine has already. Creates missing folders, as Compose does.
     ///
-    /// The grants are durable, and add to earlier ones. The next start with these mounts takes them
-    /// in, and snapshots their files before any container runs.
+    /// The grants are durable, and add to earlier ones. The next start with these mounts adopts
+    /// them, and snapshots their files before any container runs.
     ///
     /// # Errors
     ///
@@ -47,12 +51,12 @@ impl Host {
         self.inner.on_disk(move |folders| folders.grant_needs(&name, &project, &volumes)).await
     }
 
-    /// Returns the agents with grants that no start has taken in.
+    /// Returns the agents with grants that no start has adopted yet.
     pub async fn agents_with_offers(&self) -> Vec<Name> {
         self.inner.on_disk(|folders| Ok(folders.agents_with_offers())).await.unwrap_or_default()
     }
 
-    /// Limits the grants that no start has taken in to the data `set`, and to the use in `project`.
+    /// Limits the grants that no start has adopted to the data `set`, and to the use in `project`.
     ///
     /// # Errors
     ///
@@ -67,7 +71,7 @@ impl Host {
         self.inner.on_disk(move |folders| folders.narrow_offers(&name, set, &project)).await
     }
 
-    /// Checks that the bind mounts of `project` have the data of the stack, or get it at its start.
+    /// Checks that the bind mounts of `project` have the stack's data, or get it at its start.
     ///
     /// # Errors
     ///
@@ -89,10 +93,12 @@ impl Host {
             .inner
             .on_disk(move |folders| folders.drop_missing_places(&agent, &project))
             .await?;
-        let Some(folder) = self.catalog(name).folder.clone().filter(|_| has_dropped) else {
+        if !has_dropped {
             return Ok(());
-        };
+        }
+        let Some(folder) = self.catalog(name).folder.clone() else { return Ok(()) };
 
+        // Without the missing places, a snapshot can succeed again.
         if self.table.latest(name).is_some() {
             let _reported = self.snapshot_now(name).await;
         } else {
@@ -101,7 +107,7 @@ impl Host {
         Ok(())
     }
 
-    /// Withdraws the grants that no start has taken in. Deletes none of their files.
+    /// Withdraws the grants that no start has adopted yet. Deletes none of their files.
     ///
     /// # Errors
     ///
@@ -120,8 +126,15 @@ impl Host {
     /// Returns the [grants](Self::grants) of all agents that have any.
     #[must_use]
     pub fn all_grants(&self) -> BTreeMap<Name, Vec<PlaceGrant>> {
-        let all = self.catalogs().into_iter().map(|(name, _)| (name.clone(), self.grants(&name)));
-        all.filter(|(_, grants)| !grants.is_empty()).collect()
+        let mut all_grants = BTreeMap::new();
+        for (name, _) in self.catalogs() {
+            let grants = self.grants(&name);
+            if !grants.is_empty() {
+                all_grants.insert(name, grants);
+            }
+        }
+
+        all_grants
     }
 
     /// Stores the files of new grants while they are in use, to shorten the first snapshot.
@@ -142,19 +155,19 @@ impl Host {
     /// The places may lack data of the stack. No file is lost.
     pub async fn write_back(&self, name: &Name) -> io::Result<()> {
         let host = &self.inner;
-        let start = host.programs.agent_api.newest_data(name.clone()).await;
-        let start = start.or_else(|| self.catalog(name).successor_start());
-        let Some(start) = start else {
-            let is_unknown = host.programs.folders.has_grants(name);
-            return if is_unknown {
-                Err(io::Error::other("its last snapshot is missing"))
-            } else {
-                Ok(())
-            };
+        let newest = host.programs.agent_api.newest_data(name.clone()).await;
+        let Some(start) = newest.or_else(|| self.catalog(name).successor_start()) else {
+            // The lack of a snapshot matters only if there is a place to write to.
+            if host.programs.folders.has_grants(name) {
+                return Err(io::Error::other("its last snapshot is missing"));
+            }
+            return Ok(());
         };
+
         if let Some(snapshot) = &start.snapshot {
-            let result = host.store_snapshot(name, snapshot, &start.sources).await;
-            result.map_err(|error| io::Error::other(error.to_string()))?;
+            host.store_snapshot(name, snapshot, &start.sources)
+                .await
+                .map_err(|error| io::Error::other(error.to_string()))?;
         }
 
         let agent = name.clone();
@@ -201,7 +214,7 @@ impl Host {
     ///
     /// # Errors
     ///
-    /// A snapshot or a container has put a link in place of one.
+    /// A snapshot or a container has replaced one of the folders with a link.
     pub async fn check_mount_links(&self, project: &Project) -> io::Result<()> {
         check_volume_links(&self.inner.programs.folders, project).await?;
 

@@ -1,4 +1,4 @@
-//! Checks of the requirements of agents on this computer.
+//! Checks whether this computer has the programs, folders and images that an agent requires.
 
 use covey_types::agent::{AgentSpec, Project, Requirement, Runtime};
 
@@ -18,11 +18,12 @@ pub async fn engine_folder() -> Option<String> {
 /// update from `old` to `new`, with the remedy; `None` if there is none.
 pub async fn abandoned_folder(old: &AgentSpec, new: &Project) -> Option<String> {
     let instances: Vec<_> = old.instances().collect();
-    let Runtime::Project(old) = &old.runtime else {
+    let Runtime::Project(old_project) = &old.runtime else {
         return None;
     };
-    match bind_mounts::abandoned_folder(old, new).await {
-        None => bind_mounts::covered_files(&instances, old, new).await,
-        obstacle => obstacle,
+
+    if let Some(description) = bind_mounts::abandoned_folder(old_project, new).await {
+        return Some(description);
     }
+    bind_mounts::covered_files(&instances, old_project, new).await
 }

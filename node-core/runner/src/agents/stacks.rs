@@ -1,4 +1,8 @@
-//! Stacks, whose containers outlive their instances, and their single services.
+//! Operations on stacks and on their individual services.
+//!
+//! A *stack* is an agent that consists of the containers of a compose file. These containers can
+//! outlive their instance, so that a restart of the node does not interrupt them. The node renews a
+//! lease for each stack that may keep running here.
 
 use std::{collections::BTreeSet, io, sync::Arc, time::Duration};
 
@@ -27,10 +31,13 @@ impl Host {
         let stacks = &self.inner.programs.stacks;
         stacks.renew(leases);
 
-        for name in stacks.all().iter().map(|record| record.spec.name.clone()) {
+        for record in &stacks.all() {
+            let name = record.spec.name.clone();
             if leases.stacks.contains_key(&name) {
                 continue;
             }
+
+            // If the lock is taken, an instance or an earlier stop is in charge of the containers.
             let Ok(lock) = stacks.lock_of(&name).try_lock_owned() else { continue };
             let host = Arc::clone(&self.inner);
             self.inner.tasks.spawn(async move {
@@ -67,21 +74,26 @@ impl Host {
             let is_stack = agent.instance.outlives_node;
             return Err(if is_stack { not_running() } else { NO_SERVICES.to_owned() });
         };
+
         containers.act(service, action).await
     }
 
     /// Returns the services that a person has stopped, for each instance that has its containers.
     #[must_use]
     pub fn stopped_services(&self) -> Vec<(Name, Epoch, BTreeSet<String>)> {
-        let agents = self.table.all();
-        let instances = agents.iter().map(|agent| &agent.instance);
-        instances
-            .filter_map(|it| Some((it.name.clone(), it.epoch, it.project()?.stopped_services())))
-            .collect()
+        let mut stopped = Vec::new();
+        for agent in self.table.all() {
+            let instance = &agent.instance;
+            if let Some(project) = instance.project() {
+                stopped.push((instance.name.clone(), instance.epoch, project.stopped_services()));
+            }
+        }
+
+        stopped
     }
 
-    /// Waits until the containers of a stopped agent are removed, so that Compose can't start them.
-    /// Does not return while their engine is down.
+    /// Waits until the containers of a stopped agent are removed, so that Compose can't start
+    /// them. Does not return while their engine is down.
     pub async fn await_removed_containers(&self, name: &Name) {
         let programs = &self.inner.programs;
         while programs.stacks.get(name).is_some() || programs.ended.count(name) > 0 {
@@ -89,7 +101,7 @@ impl Host {
         }
     }
 
-    /// Takes the last snapshot of the folder that `holder` left open, once its containers have ended.
+    /// Takes the last snapshot of a folder that `holder` left open, once its containers have ended.
     pub(super) async fn close_folder(
         &self,
         name: &Name,
@@ -97,19 +109,23 @@ impl Host {
     ) -> io::Result<DataOutcome> {
         let stacks = &self.inner.programs.stacks;
         while stacks.get(name).is_some() {
+            // A new instance takes over the containers, and with them the open folder.
             if self.table.latest(name).is_some() {
                 return Ok(DataOutcome::Done);
             }
+
             let Ok(_lock) = stacks.lock_of(name).try_lock_owned() else {
                 sleep(POLL_INTERVAL).await;
                 continue;
             };
-            let result = detached::stop(&self.inner, name).await;
-            result.map_err(|error| io::Error::other(ExitReason::from(error).to_string()))?;
+            detached::stop(&self.inner, name)
+                .await
+                .map_err(|error| io::Error::other(ExitReason::from(error).to_string()))?;
         }
 
         let name = name.clone();
-        let close = self.inner.on_disk(move |folders| folders.close_abandoned(&name, &holder));
-        Ok(if close.await? { DataOutcome::Verified } else { DataOutcome::Done })
+        let is_verified =
+            self.inner.on_disk(move |folders| folders.close_abandoned(&name, &holder)).await?;
+        Ok(if is_verified { DataOutcome::Verified } else { DataOutcome::Done })
     }
 }

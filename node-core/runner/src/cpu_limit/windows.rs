@@ -1,4 +1,4 @@
-//! Refusal of limits on the CPU time of programs on Windows.
+//! Stand-in for Windows, where Covey cannot limit the CPU time of programs.
 
 /// Fails, and states the remedy.
 pub(crate) fn check_support() -> Result<(), String> {

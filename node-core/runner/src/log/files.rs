@@ -1,4 +1,7 @@
-//! Log files: one per agent and node that ran the agent, in two segments.
+//! Log files on the disk.
+//!
+//! There is one log for each agent and each node that ran it. A log consists of two files, its
+//! *segments*. When the current segment is full, it replaces the older one.
 //!
 //! A segment has one line of JSON per log line. A log line is written again when its repeat count
 //! grows. Segments are not synced, so a power failure may lose the last seconds and truncate a
@@ -6,9 +9,9 @@
 
 use std::{
     collections::BTreeSet,
-    fs::{self, OpenOptions},
+    fs::{self, File, OpenOptions},
     io::{self, Read as _, Seek as _, SeekFrom, Write as _},
-    path::PathBuf,
+    path::{Path, PathBuf},
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
@@ -39,6 +42,14 @@ struct LogSegment {
     node: NodeId,
 }
 
+/// Segment with the metadata that decides whether it is deleted to make room.
+struct MeasuredSegment {
+    segment: LogSegment,
+    modified: SystemTime,
+    /// Disk space in bytes.
+    space: u64,
+}
+
 impl LogFiles {
     /// Maximum total length of all segments, in bytes. This holds the full logs of a hundred
     /// agents.
@@ -62,35 +73,37 @@ impl LogFiles {
         if volume::room(&self.folder).is_some_and(|(free, _)| free < Self::RESERVE) {
             return Err(io::ErrorKind::StorageFull.into());
         }
+
         let [path, old_path] = SEGMENT_EXTENSIONS.map(|extension| self.path(name, node, extension));
-        let open = || OpenOptions::new().read(true).append(true).create(true).open(&path);
-        let mut file = open()?;
+        let mut file = open_for_append(&path)?;
         let len = file.metadata()?.len();
+
         if len > 0 && len + lines.len() as u64 > SEGMENT_LEN {
             drop(file);
             fs::rename(&path, old_path)?;
-            file = open()?;
+            file = open_for_append(&path)?;
         } else if len > 0 {
-            // A crash or a full disk may have cut the last line.
-            let mut last_byte = [0];
-            file.seek(SeekFrom::End(-1))?;
-            file.read_exact(&mut last_byte)?;
-            if last_byte != *b"\n" {
-                file.write_all(b"\n")?;
-            }
+            terminate_last_line(&mut file)?;
         }
+
         file.write_all(lines)
     }
 
-    /// Returns the newest `max_lines` selected lines of an agent from all nodes; unreadable lines are
-    /// omitted.
+    /// Returns the newest `max_lines` selected lines of an agent from all nodes; unreadable lines
+    /// are omitted.
     pub(super) fn read(&self, name: &Name, max_lines: usize, filter: &LogFilter) -> Vec<LogLine> {
-        let segments = self.segments().into_iter().filter(|segment| segment.name == *name);
-        let nodes: BTreeSet<NodeId> = segments.map(|segment| segment.node).collect();
+        let nodes: BTreeSet<NodeId> = self
+            .segments()
+            .into_iter()
+            .filter(|segment| segment.name == *name)
+            .map(|segment| segment.node)
+            .collect();
+
         let lines = nodes.into_iter().flat_map(|node| self.read_log(name, node, max_lines, filter));
         filter.newest(lines, max_lines)
     }
 
+    /// Returns the newest `max_lines` selected lines that an agent wrote on one node.
     fn read_log(
         &self,
         name: &Name,
@@ -99,54 +112,62 @@ impl LogFiles {
         filter: &LogFilter,
     ) -> Vec<LogLine> {
         let mut newest_lines = Vec::new();
+
         // Reads the current segment first. A segment that is rotated meanwhile is then read twice
         // instead of being missed.
         for extension in SEGMENT_EXTENSIONS {
             let text = fs::read(self.path(name, node, extension)).unwrap_or_default();
-            let lines = text.split(|byte| *byte == b'\n');
-            let lines = lines.filter_map(|line| serde_json::from_slice::<LogLine>(line).ok());
-            newest_lines.extend(lines.map(|line| LogLine { node: Some(node), ..line }));
+            for json in text.split(|byte| *byte == b'\n') {
+                if let Ok(line) = serde_json::from_slice::<LogLine>(json) {
+                    newest_lines.push(LogLine { node: Some(node), ..line });
+                }
+            }
+
             newest_lines = filter.newest(newest_lines, max_lines);
             if newest_lines.len() >= max_lines {
                 break;
             }
         }
+
         newest_lines
     }
 
     /// Deletes the least recently written segments, until the rest takes at most `max_len` bytes.
     pub(super) fn shrink(&self, max_len: u64) {
-        let measure = |segment: LogSegment| {
-            let metadata = segment.path.metadata().ok()?;
-            Some((metadata.modified().ok()?, space_of(metadata.len()), segment))
-        };
-        let mut segments: Vec<_> = self.segments().into_iter().filter_map(measure).collect();
-        segments.sort_by_key(|(modified, ..)| *modified);
-        let mut total: u64 = segments.iter().map(|(_, len, _)| len).sum();
-        for (_, len, segment) in segments {
+        let mut segments: Vec<_> =
+            self.segments().into_iter().filter_map(LogSegment::measure).collect();
+        segments.sort_by_key(|segment| segment.modified);
+
+        let mut total: u64 = segments.iter().map(|segment| segment.space).sum();
+        for MeasuredSegment { segment, space, .. } in segments {
             if total <= max_len {
                 return;
             }
             segment.delete();
-            total -= len;
+            total -= space;
         }
     }
 
     /// Deletes the logs of agents outside `known_agents` that were not written for a day.
     pub(super) fn forget(&self, known_agents: &BTreeSet<Name>, now: Wall) {
         let cutoff = Duration::from_millis(now.0).saturating_sub(Self::RETENTION);
-        let is_old = |segment: &LogSegment| {
+
+        for segment in self.segments() {
+            if known_agents.contains(&segment.name) {
+                continue;
+            }
+
             let modified = segment.path.metadata().and_then(|metadata| metadata.modified());
-            modified.is_ok_and(|modified: SystemTime| modified < UNIX_EPOCH + cutoff)
-        };
-        let orphaned_segments =
-            self.segments().into_iter().filter(|segment| !known_agents.contains(&segment.name));
-        orphaned_segments.filter(is_old).for_each(|segment| segment.delete());
+            if modified.is_ok_and(|modified| modified < UNIX_EPOCH + cutoff) {
+                tracing::debug!(agent = %segment.name, "deleting the log of a removed agent");
+                segment.delete();
+            }
+        }
     }
 
     fn segments(&self) -> Vec<LogSegment> {
-        let entries = fs::read_dir(&self.folder).into_iter().flatten().flatten();
-        entries.filter_map(|entry| LogSegment::parse(entry.path())).collect()
+        let Ok(entries) = fs::read_dir(&self.folder) else { return Vec::new() };
+        entries.flatten().filter_map(|entry| LogSegment::parse(entry.path())).collect()
     }
 
     /// Returns the path of a segment. Names contain neither `+` nor `@`.
@@ -161,12 +182,35 @@ pub(super) fn space_of(len: u64) -> u64 {
     len.max(BLOCK_SIZE)
 }
 
+fn open_for_append(path: &Path) -> io::Result<File> {
+    OpenOptions::new().read(true).append(true).create(true).open(path)
+}
+
+/// Ends the last line of a non-empty file, in case a crash or a full disk has cut it short.
+fn terminate_last_line(file: &mut File) -> io::Result<()> {
+    let mut last_byte = [0];
+    file.seek(SeekFrom::End(-1))?;
+    file.read_exact(&mut last_byte)?;
+
+    if last_byte != *b"\n" {
+        file.write_all(b"\n")?;
+    }
+    Ok(())
+}
+
 impl LogSegment {
+    /// Reads the agent and the node from a file's name; `None` if the file is not a segment.
     fn parse(path: PathBuf) -> Option<Self> {
         let (name, node) = path.file_stem()?.to_str()?.split_once('@')?;
         let name = Name::new(&name.replacen('+', "/", 1)).ok()?;
         let node: NodeId = node.parse().ok()?;
         Some(Self { path, name, node })
+    }
+
+    fn measure(self) -> Option<MeasuredSegment> {
+        let metadata = self.path.metadata().ok()?;
+        let modified = metadata.modified().ok()?;
+        Some(MeasuredSegment { segment: self, modified, space: space_of(metadata.len()) })
     }
 
     fn delete(&self) {

@@ -1,4 +1,8 @@
-//! Lines of one agent in memory.
+//! The newest log lines of one agent, in memory.
+//!
+//! All instances of an agent write to the same ring buffer, each through its own `InstanceLog`.
+//! Only the last line can still change: a repetition raises its count, and an unterminated line is
+//! replaced by its next version. Lines are also queued for the thread that writes them to the disk.
 
 use std::{
     collections::VecDeque,
@@ -29,7 +33,7 @@ pub(crate) struct InstanceLog {
     pub(super) lines: Arc<AtomicUsize>,
     pub(super) writer: LogWriter,
     pub(super) mask: SecretMask,
-    /// Beginning of each line.
+    /// Text that is put in front of each line.
     pub(super) prefix: String,
 }
 
@@ -79,17 +83,16 @@ impl InstanceLog {
     /// Adds or updates a line. Masks secrets before the text reaches memory, the disk or another
     /// node.
     fn add_line(&self, stream: LogStream, text: String, is_terminated: bool) {
-        let is_complete = is_terminated && text.len() < LogLine::MAX_LEN;
-        let mut text =
-            if is_complete { self.mask.apply(text) } else { self.mask.apply_to_start(text) };
-        text.insert_str(0, &self.prefix);
-        text.truncate(text.floor_char_boundary(LogLine::MAX_LEN));
+        let text = self.prepare_text(text, is_terminated);
         let max_lines = self.lines.load(Ordering::Relaxed);
+
         let mut ring = self.ring.lock();
-        let open_stream = (!is_terminated).then_some(stream);
-        let continues_line = std::mem::replace(&mut ring.open_stream, open_stream) == Some(stream);
-        let has_own_lines = ring.instance_line_count > 0;
-        let should_save = match ring.lines.back_mut().filter(|_| has_own_lines) {
+        let continues_line = ring.open_stream == Some(stream);
+        ring.open_stream = if is_terminated { None } else { Some(stream) };
+
+        // A line of an earlier instance is never continued or repeated.
+        let last_own_line = if ring.instance_line_count > 0 { ring.lines.back_mut() } else { None };
+        let should_save = match last_own_line {
             Some(last) if continues_line => {
                 last.text = text;
                 is_terminated
@@ -100,9 +103,10 @@ impl InstanceLog {
                 // the count, and a flood of equal lines causes few writes.
                 last.times.is_power_of_two()
             }
-            Some(_) | None => {
+            _ => {
                 // The previous line is final now, so its last text and count are saved.
                 self.save(&mut ring);
+
                 ring.last_seq += 1;
                 let seq = ring.last_seq;
                 let at = (self.wall)();
@@ -113,10 +117,23 @@ impl InstanceLog {
                 is_terminated
             }
         };
+
         ring.is_unsaved = true;
         if should_save {
             self.save(&mut ring);
         }
+    }
+
+    /// Masks the secrets in `text`, adds the prefix, and cuts the result to the maximum length.
+    fn prepare_text(&self, text: String, is_terminated: bool) -> String {
+        // An incomplete line may end in the middle of a secret.
+        let is_complete = is_terminated && text.len() < LogLine::MAX_LEN;
+        let mut text =
+            if is_complete { self.mask.apply(text) } else { self.mask.apply_to_start(text) };
+
+        text.insert_str(0, &self.prefix);
+        text.truncate(text.floor_char_boundary(LogLine::MAX_LEN));
+        text
     }
 
     /// Queues the last line for the disk, if it has changed since it was last queued.
@@ -125,6 +142,7 @@ impl InstanceLog {
             return;
         }
         let Some(line) = ring.lines.back().cloned() else { return };
+
         let log = (self.name.clone(), self.node);
         let is_queued = self.writer.write(QueuedLine { log, dropped: ring.dropped, line });
         ring.dropped = if is_queued { 0 } else { ring.dropped + 1 };
@@ -133,19 +151,21 @@ impl InstanceLog {
     /// Returns the last lines that the agent wrote in this instance, for its [`AgentExit`].
     pub(crate) fn last_lines(&self) -> Vec<String> {
         let ring = self.ring.lock();
-        let agent_lines = ring
-            .tail(ring.instance_line_count)
-            .into_iter()
-            .filter(|line| line.stream != LogStream::Host);
-        let agent_lines: Vec<_> = agent_lines.map(|line| line.text).collect();
+        let mut tail = Vec::new();
         let mut free_bytes = AgentExit::MAX_TAIL_LEN;
-        let fits = |text: &String| {
-            let remainder = free_bytes.checked_sub(text.len());
-            free_bytes = remainder.unwrap_or(0);
-            remainder.is_some()
-        };
-        let tail = agent_lines.into_iter().rev().take(AgentExit::MAX_TAIL_LINES).take_while(fits);
-        let mut tail: Vec<_> = tail.collect();
+
+        for line in ring.lines.iter().rev().take(ring.instance_line_count) {
+            if line.stream == LogStream::Host {
+                continue;
+            }
+            if tail.len() == AgentExit::MAX_TAIL_LINES || line.text.len() > free_bytes {
+                break;
+            }
+
+            free_bytes -= line.text.len();
+            tail.push(line.text.clone());
+        }
+
         tail.reverse();
         tail
     }
@@ -166,7 +186,8 @@ impl LineRing {
     }
 
     pub(super) fn begin_instance(&mut self) {
-        (self.instance_line_count, self.open_stream) = (0, None);
+        self.instance_line_count = 0;
+        self.open_stream = None;
     }
 
     pub(super) fn shrink(&mut self, max_lines: usize) {
@@ -179,10 +200,18 @@ impl LineRing {
         self.lines.iter().skip(self.lines.len().saturating_sub(count)).cloned().collect()
     }
 
+    /// Returns the terminated lines after `last`, which is a sequence number and a repeat count.
     pub(super) fn after(&self, last: (u64, u32)) -> Vec<LogLine> {
-        let complete_lines = self.lines.iter().rev().skip(usize::from(self.open_stream.is_some()));
-        let is_new = |line: &&LogLine| (line.seq, line.times) > last;
-        let mut lines: Vec<_> = complete_lines.take_while(is_new).cloned().collect();
+        let unterminated_lines = usize::from(self.open_stream.is_some());
+        let mut lines: Vec<_> = self
+            .lines
+            .iter()
+            .rev()
+            .skip(unterminated_lines)
+            .take_while(|line| (line.seq, line.times) > last)
+            .cloned()
+            .collect();
+
         lines.reverse();
         lines
     }

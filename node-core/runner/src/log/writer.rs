@@ -1,4 +1,8 @@
 //! Thread that writes log lines to the disk, so that no agent waits for the disk.
+//!
+//! Lines reach the thread through a bounded queue. If the disk cannot keep up, further lines are
+//! dropped, and the file gets a notice with their number. The thread also keeps the total size of
+//! the log files within its limit.
 
 use std::{
     collections::BTreeMap,
@@ -46,13 +50,16 @@ impl LogWriter {
     /// Starts the thread, which ends with the last clone of the queue at the latest.
     pub(super) fn start(files: LogFiles) -> Self {
         let (queue, orders) = sync_channel(Self::CAPACITY);
-        let run = move || write_all(&files, &orders);
-        if let Err(error) = thread::Builder::new().name("covey-logs".to_owned()).spawn(run) {
+        let spawned = thread::Builder::new()
+            .name("covey-logs".to_owned())
+            .spawn(move || write_all(&files, &orders));
+        if let Err(error) = spawned {
             tracing::warn!(
                 %error,
                 "agent logs are kept in memory only: cannot start the writer thread"
             );
         }
+
         Self(queue)
     }
 
@@ -75,7 +82,9 @@ fn write_all(files: &LogFiles, orders: &Receiver<WriterOrder>) {
     // Counts the bytes written since the total size was last checked. The initial value forces a
     // check after the first batch, because the files of the previous run may exceed the limit.
     let mut unchecked_bytes = SEGMENT_LEN;
+
     while let Ok(first) = orders.recv() {
+        // The waiting lines are grouped by their log, so that each file is opened once per batch.
         let mut batch = BTreeMap::<(Name, NodeId), Vec<u8>>::new();
         let mut close_signal = None;
         for order in iter::once(first).chain(orders.try_iter()).take(LogWriter::MAX_BATCH_LINES) {
@@ -86,6 +95,7 @@ fn write_all(files: &LogFiles, orders: &Receiver<WriterOrder>) {
                 WriterOrder::Close(sender) => close_signal = Some(sender),
             }
         }
+
         for ((name, node), lines) in batch {
             unchecked_bytes += space_of(lines.len() as u64);
             if let Err(error) = files.append(&name, node, &lines) {
@@ -94,10 +104,12 @@ fn write_all(files: &LogFiles, orders: &Receiver<WriterOrder>) {
                 tracing::warn!(%error, "cannot write agent logs; lines are kept in memory only");
             }
         }
+
         if unchecked_bytes >= SEGMENT_LEN {
             unchecked_bytes = 0;
             files.shrink(LogFiles::MAX_LEN);
         }
+
         if close_signal.is_some() {
             return;
         }
@@ -107,19 +119,27 @@ fn write_all(files: &LogFiles, orders: &Receiver<WriterOrder>) {
 /// Appends a line to a batch. If lines were dropped before it, first appends a line that says how
 /// many.
 fn append(batch: &mut Vec<u8>, dropped: u64, line: LogLine) {
+    // The name of the file states the node, so the line need not.
     let line = LogLine { node: None, ..line };
-    let drop_notice = (dropped > 0).then(|| LogLine {
-        // Reuses the sequence number of the last dropped line.
-        seq: line.seq.saturating_sub(1),
-        stream: LogStream::Host,
-        text: format!("the disk was too slow for {dropped} lines"),
-        times: 1,
-        ..line.clone()
-    });
-    for line in drop_notice.iter().chain([&line]) {
-        if serde_json::to_writer(&mut *batch, line).is_ok() {
-            batch.push(b'\n');
-        }
+
+    if dropped > 0 {
+        let notice = LogLine {
+            // Reuses the sequence number of the last dropped line.
+            seq: line.seq.saturating_sub(1),
+            stream: LogStream::Host,
+            text: format!("the disk was too slow for {dropped} lines"),
+            times: 1,
+            ..line.clone()
+        };
+        append_json(batch, &notice);
+    }
+
+    append_json(batch, &line);
+}
+
+fn append_json(batch: &mut Vec<u8>, line: &LogLine) {
+    if serde_json::to_writer(&mut *batch, line).is_ok() {
+        batch.push(b'\n');
     }
 }
 

@@ -1,5 +1,7 @@
-//! GPUs: NVIDIA cards by `nvidia-smi`, AMD cards by the `sysfs` attributes of the driver `amdgpu`,
-//! and Apple silicon by the I/O registry.
+//! Reads the load, the memory and the temperature of GPUs.
+//!
+//! NVIDIA cards are read through `nvidia-smi`, AMD cards through the `sysfs` attributes of the
+//! driver `amdgpu`, and Apple silicon through the I/O registry.
 //!
 //! A reading wakes a suspended card, and restarts the timer after which an idle card suspends.
 //! Suspended cards are therefore not read, and idle cards that can suspend are read rarely.
@@ -35,6 +37,7 @@ struct GpuSource {
     devices: Vec<PathBuf>,
     /// Names and memory sizes of the cards.
     hardware: Vec<GpuReading>,
+    /// Time until which the cards are not read, so that they can suspend.
     paused_until: Option<Instant>,
 }
 
@@ -48,7 +51,7 @@ enum GpuVendor {
 }
 
 impl Gpus {
-    /// Finds the GPUs of this machine, without waking any.
+    /// Finds the GPUs of this machine, without waking any. `root` is the mount point of `sysfs`.
     pub(super) fn of_this_machine(root: &Path) -> Self {
         #[cfg(target_os = "macos")]
         if let hardware @ [_, ..] = super::macos::gpus().as_slice() {
@@ -56,28 +59,29 @@ impl Gpus {
             let vendor = GpuVendor::Apple;
             return Self(vec![GpuSource { vendor, devices: vec![], hardware, paused_until: None }]);
         }
+
         let program = format!("nvidia-smi{}", env::consts::EXE_SUFFIX);
         let search_path = env::var_os("PATH").unwrap_or_default();
-        let mut programs = env::split_paths(&search_path).map(|folder| folder.join(&program));
-        let nvidia_smi = programs.find(|path| path.is_file());
-        Self::find(root, nvidia_smi, &fs::read_to_string(AMD_NAMES).unwrap_or_default())
+        let nvidia_smi = env::split_paths(&search_path)
+            .map(|folder| folder.join(&program))
+            .find(|path| path.is_file());
+        let amd_names = fs::read_to_string(AMD_NAMES).unwrap_or_default();
+
+        Self::find(root, nvidia_smi, &amd_names)
     }
 
     fn find(root: &Path, nvidia_smi: Option<PathBuf>, amd_names: &str) -> Self {
-        let devices_of = |driver: &str| {
-            let mut devices = sysfs::entries(&root.join("bus/pci/drivers").join(driver));
-            devices.retain(|device| device.join("vendor").is_file());
-            devices
-        };
         let mut sources = Vec::new();
-        let devices = devices_of("nvidia");
+
+        let devices = pci_devices(root, "nvidia");
         if !devices.is_empty() || nvidia_smi.is_some() {
             let card = GpuReading { name: "NVIDIA GPU".to_owned(), ..GpuReading::default() };
             let hardware = vec![card; devices.len()];
             let vendor = GpuVendor::Nvidia(nvidia_smi);
             sources.push(GpuSource { vendor, devices, hardware, paused_until: None });
         }
-        for device in devices_of("amdgpu") {
+
+        for device in pci_devices(root, "amdgpu") {
             let name = amd_name(&device, amd_names).unwrap_or("AMD GPU").to_owned();
             sources.push(GpuSource {
                 vendor: GpuVendor::Amd,
@@ -86,6 +90,7 @@ impl Gpus {
                 paused_until: None,
             });
         }
+
         Self(sources)
     }
 
@@ -109,32 +114,46 @@ impl Gpus {
 }
 
 impl GpuSource {
+    /// Reads the cards. Returns only their names and sizes if they must not or cannot be read.
     fn read(&mut self, now: Instant) -> Vec<GpuReading> {
         let is_paused = self.paused_until.is_some_and(|until| now < until);
         if is_paused || self.devices.iter().any(|device| is_suspended(device)) {
             return self.hardware.clone();
         }
+
         let readings: Vec<GpuReading> = match &self.vendor {
-            GpuVendor::Nvidia(program) => {
-                program.as_deref().and_then(read_nvidia).unwrap_or_default()
-            }
+            GpuVendor::Nvidia(Some(program)) => read_nvidia(program).unwrap_or_default(),
+            GpuVendor::Nvidia(None) => Vec::new(),
             #[cfg(target_os = "macos")]
             GpuVendor::Apple => super::macos::gpus(),
-            GpuVendor::Amd => {
-                let cards = self.devices.iter().zip(&self.hardware);
-                cards.map(|(device, card)| read_amd(device, &card.name)).collect()
-            }
+            GpuVendor::Amd => self
+                .devices
+                .iter()
+                .zip(&self.hardware)
+                .map(|(device, card)| read_amd(device, &card.name))
+                .collect(),
         };
+
+        // A card that has suspended before will do so again, if it is left alone for long enough.
         let is_idle = readings.iter().all(|card| card.percent.is_none_or(|percent| percent == 0));
         if is_idle && self.devices.iter().any(|device| has_suspended(device)) {
             self.paused_until = Some(now + IDLE_PAUSE);
         }
+
         if readings.is_empty() {
             return self.hardware.clone();
         }
         self.hardware = readings.iter().map(GpuReading::hardware).collect();
         readings
     }
+}
+
+/// Returns the `sysfs` folders of the PCI devices that use `driver`.
+fn pci_devices(root: &Path, driver: &str) -> Vec<PathBuf> {
+    let mut devices = sysfs::entries(&root.join("bus/pci/drivers").join(driver));
+    // The driver's folder also has entries that are not devices.
+    devices.retain(|device| device.join("vendor").is_file());
+    devices
 }
 
 fn is_suspended(device: &Path) -> bool {
@@ -153,27 +172,38 @@ fn read_nvidia(program: &Path) -> Option<Vec<GpuReading>> {
     // The flag is `CREATE_NO_WINDOW`; without it, each run opens a console.
     #[cfg(windows)]
     std::os::windows::process::CommandExt::creation_flags(&mut command, 0x0800_0000);
-    Some(parse_nvidia(&String::from_utf8_lossy(&command.output().ok()?.stdout)))
+
+    let output = command.output().ok()?;
+    Some(parse_nvidia(&String::from_utf8_lossy(&output.stdout)))
 }
 
 /// Parses the output of `nvidia-smi`, which has a text such as `[N/A]` in place of a missing value.
 /// Lines with error messages are skipped.
 pub(crate) fn parse_nvidia(output: &str) -> Vec<GpuReading> {
-    let parse_line = |line: &str| {
-        let columns: Vec<&str> = line.split(',').map(str::trim).collect();
-        let [index, name, temperature, used, total, load, ..] = *columns.as_slice() else {
-            return None;
-        };
-        let number = |text: &str| text.split('.').next()?.parse::<u32>().ok();
-        number(index).map(|_| GpuReading {
-            name: name.to_owned(),
-            percent: number(load),
-            memory_mib: number(total),
-            used_mib: number(used),
-            temperature_c: number(temperature),
-        })
+    output.lines().filter_map(parse_nvidia_line).collect()
+}
+
+fn parse_nvidia_line(line: &str) -> Option<GpuReading> {
+    let columns: Vec<&str> = line.split(',').map(str::trim).collect();
+    let [index, name, temperature, used, total, load, ..] = *columns.as_slice() else {
+        return None;
     };
-    output.lines().filter_map(parse_line).collect()
+
+    // An error message may contain commas too, but it does not begin with a number.
+    integer_part(index)?;
+
+    Some(GpuReading {
+        name: name.to_owned(),
+        percent: integer_part(load),
+        memory_mib: integer_part(total),
+        used_mib: integer_part(used),
+        temperature_c: integer_part(temperature),
+    })
+}
+
+/// Parses a number, and ignores its decimal places.
+fn integer_part(text: &str) -> Option<u32> {
+    text.split('.').next()?.parse().ok()
 }
 
 fn read_amd(device: &Path, name: &str) -> GpuReading {
@@ -189,14 +219,24 @@ fn read_amd(device: &Path, name: &str) -> GpuReading {
 
 /// Finds a card in `names`, whose lines have a device id, a revision and a product name.
 fn amd_name<'a>(device: &Path, names: &'a str) -> Option<&'a str> {
-    let hex = |text: &str| u32::from_str_radix(text.trim_start_matches("0x"), 16).ok();
-    let id_of = |attribute: &str| hex(&sysfs::text(&device.join(attribute))?);
-    let ids = (id_of("device")?, id_of("revision")?);
-    names.lines().find_map(|line| {
-        let mut columns = line.splitn(3, ',').map(str::trim);
-        let line_ids = (hex(columns.next()?)?, hex(columns.next()?)?);
-        columns.next().filter(|_| line_ids == ids)
-    })
+    let device_id = parse_hex(&sysfs::text(&device.join("device"))?)?;
+    let device_revision = parse_hex(&sysfs::text(&device.join("revision"))?)?;
+
+    for line in names.lines() {
+        let columns: Vec<&str> = line.splitn(3, ',').map(str::trim).collect();
+        if let [id, revision, name] = *columns.as_slice()
+            && parse_hex(id) == Some(device_id)
+            && parse_hex(revision) == Some(device_revision)
+        {
+            return Some(name);
+        }
+    }
+
+    None
+}
+
+fn parse_hex(text: &str) -> Option<u32> {
+    u32::from_str_radix(text.trim_start_matches("0x"), 16).ok()
 }
 
 #[cfg(test)]

@@ -1,4 +1,7 @@
 //! Metrics from `/proc` on Linux (proc(5)).
+//!
+//! This covers the CPU time and the memory of processes, and the traffic of disks and network
+//! interfaces. The parsers take the text of a file, so that they work for any process and in tests.
 
 use std::{fs, time::Duration};
 
@@ -6,15 +9,24 @@ use std::{fs, time::Duration};
 const TICK: Duration = Duration::from_millis(10);
 /// Sector size in `/proc/diskstats`, independent of the disk.
 const SECTOR_BYTES: u64 = 512;
+/// Name prefixes of virtual block devices. Their traffic either reaches no disk, or is counted
+/// already for the disks behind them.
+const VIRTUAL_DISK_PREFIXES: [&str; 5] = ["loop", "ram", "zram", "dm-", "md"];
 
 /// Returns the CPU time of a process and of the children that it waited for.
 pub(crate) fn cpu_in_stat(stat: &str) -> Option<Duration> {
-    let (_, fields) = stat.rsplit_once(')')?;
-    // utime, stime, cutime and cstime are fields 14 to 17. Fields 1 and 2 were split off above.
-    let fields = fields.split_whitespace().skip(11).take(4);
-    let ticks: Vec<u32> = fields.map_while(|field| field.parse().ok()).collect();
-    (ticks.len() == 4)
-        .then(|| TICK * ticks.iter().fold(0, |total, count| count.saturating_add(total)))
+    // Field 2 is the program's name in parentheses, which may contain spaces and parentheses.
+    let (_, after_name) = stat.rsplit_once(')')?;
+
+    // utime, stime, cutime and cstime are fields 14 to 17.
+    let mut fields = after_name.split_whitespace().skip(11);
+    let mut total_ticks: u32 = 0;
+    for _ in 14..=17 {
+        let ticks: u32 = fields.next()?.parse().ok()?;
+        total_ticks = total_ticks.saturating_add(ticks);
+    }
+
+    Some(TICK * total_ticks)
 }
 
 /// Returns the resident KiB of a process.
@@ -24,43 +36,52 @@ pub(crate) fn resident_in_status(status: &str) -> u64 {
 
 /// Returns the KiB in the line that begins with `field`.
 pub(crate) fn kib_in(text: &str, field: &str) -> Option<u64> {
-    text.lines().find_map(|line| line.strip_prefix(field)?.split_whitespace().next()?.parse().ok())
+    text.lines().find_map(|line| {
+        let number = line.strip_prefix(field)?.split_whitespace().next()?;
+        number.parse().ok()
+    })
 }
 
 /// Returns the CPU time and resident KiB of this process.
 pub(super) fn own_usage() -> Option<(Duration, u64)> {
-    let cpu = cpu_in_stat(&fs::read_to_string("/proc/self/stat").ok()?)?;
-    Some((cpu, resident_in_status(&fs::read_to_string("/proc/self/status").ok()?)))
+    let stat = fs::read_to_string("/proc/self/stat").ok()?;
+    let status = fs::read_to_string("/proc/self/status").ok()?;
+    Some((cpu_in_stat(&stat)?, resident_in_status(&status)))
 }
 
 /// Returns the bytes read from and written to disks since the machine booted.
 pub(super) fn disks() -> Option<(u64, u64)> {
+    // `/proc/diskstats` lists partitions too, but `/sys/block` has only whole disks.
     let whole_disks: Vec<String> = fs::read_dir("/sys/block")
         .ok()?
         .flatten()
         .filter_map(|entry| entry.file_name().into_string().ok())
         .collect();
-    disks_in(&fs::read_to_string("/proc/diskstats").ok()?, |name| {
-        // Virtual devices are backed by other disks and would count twice.
-        let virtual_prefixes = ["loop", "ram", "zram", "dm-", "md"];
-        whole_disks.iter().any(|disk| disk == name)
-            && !virtual_prefixes.iter().any(|kind| name.starts_with(kind))
+
+    let stats = fs::read_to_string("/proc/diskstats").ok()?;
+    disks_in(&stats, |name| {
+        let is_whole_disk = whole_disks.iter().any(|disk| disk == name);
+        let is_virtual = VIRTUAL_DISK_PREFIXES.iter().any(|prefix| name.starts_with(prefix));
+        is_whole_disk && !is_virtual
     })
 }
 
 /// Sums the bytes read and written over the disks in `/proc/diskstats` that `is_counted` selects.
 fn disks_in(text: &str, is_counted: impl Fn(&str) -> bool) -> Option<(u64, u64)> {
-    let disk = |line: &str| -> Option<(u64, u64)> {
-        let mut fields = line.split_whitespace().skip(2);
-        is_counted(fields.next()?).then_some(())?;
-        let sectors_read: u64 = fields.nth(2)?.parse().ok()?;
-        let sectors_written: u64 = fields.nth(3)?.parse().ok()?;
-        Some((
-            sectors_read.saturating_mul(SECTOR_BYTES),
-            sectors_written.saturating_mul(SECTOR_BYTES),
-        ))
-    };
-    text.lines().filter_map(disk).reduce(sum)
+    text.lines().filter_map(|line| parse_disk(line, &is_counted)).reduce(sum)
+}
+
+/// Returns the bytes read and written from one line of `/proc/diskstats`.
+fn parse_disk(line: &str, is_counted: impl Fn(&str) -> bool) -> Option<(u64, u64)> {
+    let fields: Vec<&str> = line.split_whitespace().collect();
+    let name = *fields.get(2)?;
+    if !is_counted(name) {
+        return None;
+    }
+
+    let sectors_read: u64 = fields.get(5)?.parse().ok()?;
+    let sectors_written: u64 = fields.get(9)?.parse().ok()?;
+    Some((sectors_read.saturating_mul(SECTOR_BYTES), sectors_written.saturating_mul(SECTOR_BYTES)))
 }
 
 /// Returns the bytes received and sent since the machine booted, without loopback.
@@ -70,15 +91,24 @@ pub(super) fn network() -> Option<(u64, u64)> {
 
 /// Sums the bytes received and sent over the interfaces in `/proc/net/dev`, without loopback.
 fn network_in(text: &str) -> Option<(u64, u64)> {
-    let interface = |line: &str| -> Option<(u64, u64)> {
-        let (name, counts) = line.split_once(':')?;
-        (name.trim() != "lo").then_some(())?;
-        let mut counts = counts.split_whitespace();
-        Some((counts.next()?.parse().ok()?, counts.nth(7)?.parse().ok()?))
-    };
-    text.lines().filter_map(interface).reduce(sum)
+    text.lines().filter_map(parse_interface).reduce(sum)
 }
 
+/// Returns the bytes received and sent from one line of `/proc/net/dev`; `None` for loopback.
+fn parse_interface(line: &str) -> Option<(u64, u64)> {
+    let (name, counters) = line.split_once(':')?;
+    if name.trim() == "lo" {
+        return None;
+    }
+
+    // Each direction has eight counters, of which the first counts bytes.
+    let mut fields = counters.split_whitespace();
+    let received = fields.next()?.parse().ok()?;
+    let sent = fields.nth(7)?.parse().ok()?;
+    Some((received, sent))
+}
+
+/// Adds two pairs of counters.
 fn sum(a: (u64, u64), b: (u64, u64)) -> (u64, u64) {
     (a.0.saturating_add(b.0), a.1.saturating_add(b.1))
 }

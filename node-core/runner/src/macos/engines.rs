@@ -1,4 +1,7 @@
-//! Sockets of the container engines of a Mac, each of which runs in a virtual machine of its user.
+//! Finds the sockets of the container engines on a Mac.
+//!
+//! There, an engine runs in a virtual machine that belongs to one user, and each product puts its
+//! socket in a different folder.
 
 use std::{env, os::unix::fs::MetadataExt as _, path::PathBuf};
 
@@ -18,10 +21,17 @@ const TEMPORARY_SOCKET: &str = "podman/podman-machine-default-api.sock";
 
 /// Returns the sockets that exist and belong to the user.
 pub(crate) fn sockets() -> impl Iterator<Item = PathBuf> {
-    let in_home =
-        env::home_dir().into_iter().flat_map(|home| HOME_SOCKETS.map(|socket| home.join(socket)));
-    // The temporary folder may be shared, and an engine receives the secrets of agents.
-    in_home
-        .chain([env::temp_dir().join(TEMPORARY_SOCKET)])
+    let mut candidates = Vec::new();
+    if let Some(home) = env::home_dir() {
+        for socket in HOME_SOCKETS {
+            candidates.push(home.join(socket));
+        }
+    }
+    candidates.push(env::temp_dir().join(TEMPORARY_SOCKET));
+
+    // The owner matters, because the temporary folder may be shared with other users, and an
+    // engine receives the secrets of agents.
+    candidates
+        .into_iter()
         .filter(|socket| socket.metadata().is_ok_and(|file| file.uid() == geteuid().as_raw()))
 }

@@ -1,4 +1,7 @@
-//! State and usage of processes, from `libproc`.
+//! State and usage of processes on macOS, from `libproc`.
+//!
+//! These functions provide what Linux has in `/proc`. The host uses them to measure the process
+//! group of a program, and to check that the program is paused before a snapshot of its data.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -25,7 +28,7 @@ use sysinfo::{ProcessRefreshKind, RefreshKind, System, UpdateKind};
 pub(crate) struct ProcessUsage {
     /// Resident KiB.
     pub(crate) kib: u64,
-    /// CPU time, with that of the children that they waited for.
+    /// CPU time, including the time of the children that the processes waited for.
     pub(crate) cpu: Option<Duration>,
 }
 
@@ -50,15 +53,19 @@ pub(crate) fn list() -> io::Result<impl Iterator<Item = (i32, i32, i32)>> {
 /// Such a thread is running, or waits uninterruptibly for the disk.
 pub(crate) fn is_stopped(process: i32) -> bool {
     let Ok(task) = pidinfo::<TaskAllInfo>(process, 0) else { return is_dead(process) };
-    let is_still = |thread: u64| {
-        pidinfo::<ThreadInfo>(process, thread).is_ok_and(|thread| {
-            !matches!(thread.pth_run_state, libc::TH_STATE_RUNNING | libc::TH_STATE_UNINTERRUPTIBLE)
-        })
-    };
+    if task.pbsd.pbi_status != libc::SSTOP {
+        return false;
+    }
+
     let count = usize::try_from(task.ptinfo.pti_threadnum).unwrap_or_default();
-    task.pbsd.pbi_status == libc::SSTOP
-        && listpidinfo::<ListThreads>(process, count)
-            .is_ok_and(|threads| threads.into_iter().all(is_still))
+    let Ok(threads) = listpidinfo::<ListThreads>(process, count) else { return false };
+    threads.into_iter().all(|thread| is_thread_still(process, thread))
+}
+
+/// Returns `true` if a thread neither runs nor waits for the disk.
+fn is_thread_still(process: i32, thread: u64) -> bool {
+    let Ok(info) = pidinfo::<ThreadInfo>(process, thread) else { return false };
+    !matches!(info.pth_run_state, libc::TH_STATE_RUNNING | libc::TH_STATE_UNINTERRUPTIBLE)
 }
 
 /// Returns `true` for a process that has ended, even if its parent has not reaped it.
@@ -70,28 +77,32 @@ pub(crate) fn is_dead(process: i32) -> bool {
 pub(crate) fn resume_below(folder: &Path) {
     // The folder does not exist until the first agent with a data folder has run.
     let Ok(folder) = folder.canonicalize() else { return };
-    let folders = ProcessRefreshKind::nothing().with_cwd(UpdateKind::Always);
-    let Ok(system) = System::new_with_specifics(RefreshKind::nothing().with_processes(folders))
-    else {
-        return;
-    };
-    let processes = system.processes().values();
-    let below =
-        processes.filter(|process| process.cwd().is_some_and(|cwd| cwd.starts_with(&folder)));
-    for id in below.filter_map(|process| Pid::from_raw(process.pid().as_u32().cast_signed())) {
+
+    let with_cwd = ProcessRefreshKind::nothing().with_cwd(UpdateKind::Always);
+    let refresh = RefreshKind::nothing().with_processes(with_cwd);
+    let Ok(system) = System::new_with_specifics(refresh) else { return };
+
+    let ids = system
+        .processes()
+        .values()
+        .filter(|process| process.cwd().is_some_and(|cwd| cwd.starts_with(&folder)))
+        .filter_map(|process| Pid::from_raw(process.pid().as_u32().cast_signed()));
+    for id in ids {
         let _gone_already = kill_process(id, Signal::CONT);
     }
 }
 
-/// Returns the resource usage of each of `wanted`, without processes that left their group.
+/// Returns the resource usage of each group in `wanted`, without processes that left their group.
 pub(crate) fn group_usage(wanted: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, ProcessUsage>> {
     let mut usages: BTreeMap<i32, ProcessUsage> = BTreeMap::new();
     for (id, group) in groups()?.filter(|(_, group)| wanted.contains(group)) {
         let Some(usage) = usage_of(id) else { continue };
+
         let total = usages.entry(group).or_default();
         total.kib += usage.kib;
         total.cpu = usage.cpu.map(|cpu| cpu + total.cpu.unwrap_or_default());
     }
+
     Ok(usages)
 }
 
@@ -102,6 +113,7 @@ pub(crate) fn usage_of(process: i32) -> Option<ProcessUsage> {
         + usage.ri_system_time
         + usage.ri_child_user_time
         + usage.ri_child_system_time;
+
     let cpu = TICKS_PER_SECOND.and_then(|rate| Duration::from_secs(ticks).checked_div(rate));
     Some(ProcessUsage { kib: usage.ri_resident_size >> 10, cpu })
 }
@@ -114,7 +126,9 @@ fn groups() -> io::Result<impl Iterator<Item = (i32, i32)>> {
 
 /// Returns the group of a process of any user. Unlike Linux, macOS reports none for a zombie.
 fn group_of(process: i32) -> Option<i32> {
-    Some(getpgid(Some(Pid::from_raw(process)?)).ok()?.as_raw_pid())
+    let id = Pid::from_raw(process)?;
+    let group = getpgid(Some(id)).ok()?;
+    Some(group.as_raw_pid())
 }
 
 #[cfg(test)]

@@ -1,4 +1,8 @@
-//! Daemons that their node can no longer end, found by the mark of their program on Linux.
+//! Finds and kills the daemons that programs leave behind on Linux.
+//!
+//! A daemon leaves the process group of its program, so killing the group misses it. It still has
+//! the program's *mark*: a number that the guard gives each program, and that all descendants
+//! inherit. The mark consists of the process ids of the node and of the program.
 
 use std::{
     fs,
@@ -28,15 +32,26 @@ pub(super) fn kill_daemons(node: u32, groups: &[i32]) {
 /// left if the guard was killed together with its node.
 pub(crate) fn kill_orphans_below(folder: &Path) {
     let Ok(folder) = folder.canonicalize() else { return };
-    let uses_folder = |id: i32| {
-        let files = fs::read_dir(format!("/proc/{id}/fd")).into_iter().flatten().flatten();
-        let mut links = files.map(|file| file.path()).chain([format!("/proc/{id}/cwd").into()]);
-        links.any(|link| link.read_link().is_ok_and(|path| path.starts_with(&folder)))
-    };
-    kill_marked(|id, mark| node_of_mark(mark).is_some_and(is_dead) && uses_folder(id));
+
+    kill_marked(|id, mark| node_of_mark(mark).is_some_and(is_dead) && uses_folder(id, &folder));
 }
 
-/// Returns the mark of a process, which the guard stores in the otherwise unused limit on file locks.
+/// Returns `true` if an open file or the working folder of a process is below `folder`.
+fn uses_folder(process: i32, folder: &Path) -> bool {
+    if let Ok(files) = fs::read_dir(format!("/proc/{process}/fd"))
+        && files.flatten().any(|file| points_below(&file.path(), folder))
+    {
+        return true;
+    }
+
+    points_below(Path::new(&format!("/proc/{process}/cwd")), folder)
+}
+
+fn points_below(link: &Path, folder: &Path) -> bool {
+    link.read_link().is_ok_and(|target| target.starts_with(folder))
+}
+
+/// Returns the mark of a process, which is stored in its otherwise unused limit on file locks.
 pub(crate) fn read_mark(process: i32) -> Option<u64> {
     let limits = fs::read_to_string(format!("/proc/{process}/limits")).ok()?;
     let locks = limits.lines().find_map(|line| line.strip_prefix("Max file locks"))?;
@@ -46,32 +61,44 @@ pub(crate) fn read_mark(process: i32) -> Option<u64> {
 /// Returns `true` for a process that has ended, even if its parent has not reaped it.
 pub(crate) fn is_dead(process: i32) -> bool {
     let stat = fs::read_to_string(format!("/proc/{process}/stat")).unwrap_or_default();
+    // The state follows the program's name: `Z` for a zombie, and `X` for a dead process.
     stat.rsplit_once(") ").is_none_or(|(_, state)| state.starts_with(['Z', 'X']))
 }
 
 /// Kills the processes that are selected by their id and mark. Repeats until none is left, because
 /// they may fork meanwhile.
 fn kill_marked(is_selected: impl Fn(i32, u64) -> bool) {
-    // A program may have started this node.
+    // If this node was itself started by a program, it has that program's mark, which is spared.
     let own_mark = read_mark(process::id().cast_signed());
-    let is_target = |id: &i32| {
-        read_mark(*id).is_some_and(|mark| Some(mark) != own_mark && is_selected(*id, mark))
-            && !is_dead(*id)
-    };
-
     let deadline = Instant::now() + KILL_TIMEOUT;
+
     loop {
-        let entries = fs::read_dir("/proc").into_iter().flatten().flatten();
-        let ids = entries.filter_map(|entry| entry.file_name().to_str()?.parse().ok());
-        let targets: Vec<Pid> = ids.filter(is_target).filter_map(Pid::from_raw).collect();
+        let mut targets = Vec::new();
+        for id in process_ids() {
+            if let Some(mark) = read_mark(id)
+                && Some(mark) != own_mark
+                && is_selected(id, mark)
+                && !is_dead(id)
+                && let Some(target) = Pid::from_raw(id)
+            {
+                targets.push(target);
+            }
+        }
+
         for id in &targets {
             let _gone_already = kill_process(*id, Signal::KILL);
         }
+
         if targets.is_empty() || Instant::now() > deadline {
             return;
         }
         thread::sleep(CHECK_INTERVAL);
     }
+}
+
+fn process_ids() -> Vec<i32> {
+    let Ok(entries) = fs::read_dir("/proc") else { return Vec::new() };
+    entries.flatten().filter_map(|entry| entry.file_name().to_str()?.parse().ok()).collect()
 }
 
 #[cfg(test)]

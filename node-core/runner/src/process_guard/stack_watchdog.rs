@@ -1,7 +1,11 @@
 //! Watchdog of stacks: a process that outlives its node, for as long as a lease lasts.
 //!
+//! The containers of a stack keep running when their node ends, but must stop before another
+//! computer takes the stack over. The *lease* of a stack is the time until which it may run here.
+//!
 //! The node writes one [`Renewal`] a second to the watchdog's input, as a line of JSON. If the node
-//! ends or hangs, the watchdog thaws the containers, and stops each stack at the end of its lease.
+//! ends or hangs, the watchdog resumes any containers that were paused for a snapshot, and stops
+//! each stack at the end of its lease.
 //!
 //! While its node lives and has decided the leases, a watchdog holds a shared lock on the folder of
 //! the stacks. The watchdog of an earlier node ends when it finds that lock.
@@ -16,8 +20,9 @@ use serde::{Deserialize, Serialize};
 /// Sign of life of a node, with all its stacks. Times count from the boot of the computer.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub(crate) struct Renewal {
+    /// Time of this renewal.
     pub(crate) at: Duration,
-    /// `true` if these leases replace those of earlier nodes.
+    /// `true` if these leases replace the leases that earlier node processes have set.
     pub(crate) is_decided: bool,
     pub(crate) stacks: Vec<WatchedStack>,
 }
@@ -29,7 +34,7 @@ pub(crate) struct WatchedStack {
     pub(crate) socket: PathBuf,
     /// Ids of the containers.
     pub(crate) containers: Vec<String>,
-    /// File that the watchdog creates before it stops them.
+    /// File that the watchdog creates when it stops the containers.
     pub(crate) marker: PathBuf,
     /// Time of the stop, and its timeout; `None` if the stack cannot fail over.
     pub(crate) stop: Option<(Duration, Duration)>,

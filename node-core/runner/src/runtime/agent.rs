@@ -1,4 +1,8 @@
 //! An instance together with the parts that depend on its kind of agent.
+//!
+//! An *instance* is one run of an agent, and looks the same for all kinds. `RunningAgent` adds the
+//! runtime that the specification asks for, and is what the host keeps in its table. An *endpoint*
+//! is a server that runs already, and that Covey only shares as an agent.
 
 use std::sync::Arc;
 
@@ -29,7 +33,9 @@ pub(crate) struct RunningAgent {
 /// Runtime that handles the calls of an instance.
 #[derive(Debug)]
 pub(crate) enum InstanceRuntime {
+    /// Agent that runs inside the node.
     Builtin(Builtins),
+    /// Program or containers, with the queue of their messages.
     Process(Mailbox),
     /// Server that the host neither starts nor ends.
     Endpoint(EndpointServer),
@@ -84,7 +90,7 @@ impl InstanceRuntime {
         }
     }
 
-    /// Creates the MCP server of an instance; `None` if the agent is no MCP server.
+    /// Creates the MCP server of an instance; `None` if the agent is not an MCP server.
     fn mcp_server(&self, spec: &AgentSpec) -> Option<McpServer> {
         let endpoint = match self {
             Self::Process(mailbox) if spec.runtime.stdio() == Stdio::Mcp => {
@@ -96,6 +102,7 @@ impl InstanceRuntime {
             }
             Self::Endpoint(EndpointServer::Api(_)) | Self::Builtin(_) | Self::Process(_) => None,
         };
-        spec.serves_mcp().then(|| McpServer::on_http(spec, endpoint))
+
+        if spec.serves_mcp() { Some(McpServer::on_http(spec, endpoint)) } else { None }
     }
 }

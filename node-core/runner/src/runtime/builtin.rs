@@ -1,4 +1,8 @@
-//! Builtin agents. The task of the caller handles each call directly, without a queue.
+//! Builtin agents: small agents that run inside the node, and need no program.
+//!
+//! `echo` returns its parameters, `counter` adds numbers, and `ticker` counts seconds. `bidder` and
+//! `delegate` have their own modules. The task of the caller handles each call directly, without a
+//! queue.
 
 mod bidder;
 mod delegate;
@@ -77,20 +81,17 @@ impl Builtins {
 
     /// Restores a state that [`Self::state`] exported.
     pub(crate) fn restore(&self, state: &AgentState) -> Result<(), String> {
-        let describe_error = |error: serde_json::Error| error.to_string();
-        match self {
-            Self::Echo | Self::Delegate => {}
+        let restored = match self {
+            Self::Echo | Self::Delegate => Ok(()),
             Self::Counter(count) => {
-                let value = serde_json::from_slice(&state.0).map_err(describe_error)?;
-                count.store(value, Ordering::Release);
+                serde_json::from_slice(&state.0).map(|value| count.store(value, Ordering::Release))
             }
-            Self::Ticker(seconds) => {
-                let value = serde_json::from_slice(&state.0).map_err(describe_error)?;
-                seconds.store(value, Ordering::Release);
-            }
-            Self::Bidder(bidder) => bidder.restore(state).map_err(describe_error)?,
-        }
-        Ok(())
+            Self::Ticker(seconds) => serde_json::from_slice(&state.0)
+                .map(|value| seconds.store(value, Ordering::Release)),
+            Self::Bidder(bidder) => bidder.restore(state),
+        };
+
+        restored.map_err(|error| error.to_string())
     }
 
     /// Handles a method that completes immediately; `None` if the method takes time.
@@ -103,18 +104,7 @@ impl Builtins {
             (Self::Echo, "echo") if params.is_empty() => Ok(Bytes::from_static(b"null")),
             (Self::Echo, "echo") => Ok(params.clone()),
             (Self::Echo, "sleep") => return None,
-            (Self::Counter(count), "add") => {
-                parse::<AddParams>(params).and_then(|AddParams { by }| {
-                    count
-                        .try_update(Ordering::AcqRel, Ordering::Acquire, |count| {
-                            count.checked_add(by)
-                        })
-                        .map(|old_count| json(old_count.wrapping_add(by)))
-                        .map_err(|count| {
-                            invalid(format!("adding {by} to {count} overflows the counter"))
-                        })
-                })
-            }
+            (Self::Counter(count), "add") => add(count, params),
             (Self::Counter(count), "get") => Ok(json(count.load(Ordering::Acquire))),
             (Self::Ticker(seconds), "get") => Ok(json(seconds.load(Ordering::Acquire))),
             (Self::Bidder(bidder), method) => bidder.handle(method, params),
@@ -130,13 +120,17 @@ impl Builtins {
         orders: &mut tokio::sync::mpsc::Receiver<TerminateOrder>,
         open_log: impl Fn() -> InstanceLog,
     ) -> ExitReason {
+        // Only the ticker has work to do between calls.
         let Self::Ticker(seconds) = self else {
             return ended_by(orders.recv().await);
         };
+
         let log = open_log();
         let second = Duration::from_secs(1);
         let mut ticks = time::interval_at(time::Instant::now() + second, second);
+        // Missed ticks are caught up, so that the count follows the elapsed time.
         ticks.set_missed_tick_behavior(MissedTickBehavior::Burst);
+
         loop {
             tokio::select! {
                 order = orders.recv() => return ended_by(order),
@@ -151,6 +145,16 @@ impl Builtins {
     }
 }
 
+/// Handles the `add` method of `counter`, which responds with the new count.
+fn add(counter: &AtomicI64, params: &[u8]) -> Result<Bytes, LocalCallError> {
+    let AddParams { by } = parse(params)?;
+
+    match counter.try_update(Ordering::AcqRel, Ordering::Acquire, |count| count.checked_add(by)) {
+        Ok(old_count) => Ok(json(old_count.wrapping_add(by))),
+        Err(count) => Err(invalid(format!("adding {by} to {count} overflows the counter"))),
+    }
+}
+
 /// Handles the `sleep` method of `echo`, which responds after the requested time. A sleep beyond
 /// the agent's timeout ends the instance, as with any other agent.
 pub(crate) async fn sleep(
@@ -160,6 +164,7 @@ pub(crate) async fn sleep(
 ) -> Result<Bytes, LocalCallError> {
     let SleepParams { ms } = parse(&call.params)?;
     let reserved_slot = slot.ok_or(LocalCallError::Busy)?;
+
     let limit_ms = instance.limits.handle_ms;
     let timer = time::sleep(Duration::from_millis(ms.min(limit_ms)));
     let deadline = call.begin();
@@ -169,6 +174,7 @@ pub(crate) async fn sleep(
             None => std::future::pending().await,
         }
     };
+
     tokio::select! {
         biased;
         () = timer => {}
@@ -176,6 +182,7 @@ pub(crate) async fn sleep(
         () = instance.ended() => return Err(LocalCallError::Crashed),
     }
     drop(reserved_slot);
+
     if ms > limit_ms {
         instance.kill(ExitReason::OverTime { limit_ms });
         return Err(LocalCallError::Crashed);

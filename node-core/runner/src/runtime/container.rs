@@ -1,7 +1,8 @@
 //! Containers, run by the engine of the node: Docker or Podman. `project` supervises them.
 //!
-//! A single container is created for one instance, and the guard kills it if its node dies. The
-//! containers of a stack pass from one instance to the next: see `detached`. `cleanup` removes both.
+//! An *instance* is one run of an agent. A single container is created for one instance, and the
+//! guard process kills it if its node dies. The containers of a *stack*, an agent from a compose
+//! file, pass from one instance to the next: see `detached`. `cleanup` removes both kinds.
 
 pub(crate) mod bind_mounts;
 pub(crate) mod cleanup;
@@ -63,7 +64,7 @@ pub(crate) struct InstanceContainer {
     engine: Engine,
     /// Id of the container.
     name: String,
-    /// `true` if the engine has been silent since the container was last seen running.
+    /// `true` if the engine has failed to respond since the container was last seen running.
     was_engine_down: Arc<AtomicBool>,
 }
 
@@ -80,7 +81,8 @@ pub(crate) async fn has_engine() -> bool {
 
 /// Returns the folder in which the engine stores images, containers and volumes.
 pub(crate) async fn storage_folder() -> Option<String> {
-    let description: serde_json::Value = Engine::find().await.ok()?.get("/info").await.ok()?;
+    let engine = Engine::find().await.ok()?;
+    let description: serde_json::Value = engine.get("/info").await.ok()?;
     Some(description.get("DockerRootDir")?.as_str()?.to_owned())
 }
 
@@ -98,7 +100,11 @@ impl InstanceContainer {
             tracing::warn!(container = %self.name, %error, "killed, not stopped");
             return self.engine.has_ended(&self.name).await;
         }
-        !self.engine.state(&self.name).await.is_ok_and(|state| state.exit_code == KILLED)
+
+        // The engine reports success even if it had to kill the container after `grace`.
+        let state = self.engine.state(&self.name).await;
+        let was_killed = state.is_ok_and(|state| state.exit_code == KILLED);
+        !was_killed
     }
 
     /// Pauses the container. Some engines without root cannot do that.
@@ -108,20 +114,23 @@ impl InstanceContainer {
             // The engine may have paused the container, with only its response lost.
             self.resume().await;
         }
+
         result.map_err(|error| error.to_string())
     }
 
     /// Resumes the container. Retries while the engine does not respond, because it may be
-    /// restarting. Returns `false` if the container was not paused any more, or still is.
+    /// restarting. Returns `false` if that fails, also because the container was not paused.
     pub(crate) async fn resume(&self) -> bool {
         let deadline = Instant::now() + ENGINE_RESTART_TIMEOUT;
         while let Err(error) = self.engine.resume(&self.name).await {
-            if !matches!(error, EngineError::NoResponse(_)) || Instant::now() > deadline {
+            let may_be_restarting = matches!(error, EngineError::NoResponse(_));
+            if !may_be_restarting || Instant::now() > deadline {
                 tracing::warn!(container = %self.name, %error, "cannot resume the container");
                 return false;
             }
             time::sleep(RETRY_INTERVAL).await;
         }
+
         true
     }
 
@@ -137,12 +146,14 @@ impl InstanceContainer {
 
     /// Like [`Engine::has_ended`], and records an outage of the engine.
     async fn has_ended(&self) -> bool {
-        let state = self.engine.state(&self.name).await;
-        if matches!(state, Ok(ContainerState { running: false, .. }) | Err(EngineError::Missing(_)))
-        {
-            return true;
-        }
-        let is_down = matches!(state, Err(EngineError::NoResponse(_)));
+        let is_down = match self.engine.state(&self.name).await {
+            Ok(ContainerState { running: false, .. }) | Err(EngineError::Missing(_)) => {
+                return true;
+            }
+            Ok(_) | Err(EngineError::Reported(_)) => false,
+            Err(EngineError::NoResponse(_)) => true,
+        };
+
         self.was_engine_down.store(is_down, Ordering::Release);
         false
     }
@@ -158,6 +169,7 @@ impl InstanceContainer {
         if was_engine_down && state.exit_code == 0 {
             state.exit_code = TERMINATED;
         }
+
         Ok(state)
     }
 
@@ -171,6 +183,8 @@ impl InstanceContainer {
                     "container output ended unexpectedly"
                 );
             }
+
+            // The output also ends if the connection to the engine breaks.
             if self.has_ended().await {
                 return;
             }
@@ -178,13 +192,14 @@ impl InstanceContainer {
         }
     }
 
-    /// Kills the container, if it runs. Returns its name if the engine has not confirmed the end by
-    /// `deadline`; the container then stays registered with the guard.
+    /// Kills the container, if it runs. Returns its name if the engine has not confirmed the end
+    /// by `deadline`; the container then stays registered with the guard.
     async fn end(self, programs: &RuntimeResources, deadline: Instant) -> Option<String> {
         if let Err(error) = self.engine.end(&self.name, deadline).await {
             tracing::warn!(%error, "the container may still run");
             return Some(self.name);
         }
+
         if let Ok(spawner) = programs.spawner() {
             spawner.guard_container(self.name, None).await;
         }
@@ -192,7 +207,7 @@ impl InstanceContainer {
     }
 }
 
-/// Returns the exit reason of a container that ended without an order.
+/// Returns the exit reason of a container that ended without being told to stop.
 fn exit_reason(
     state: Result<ContainerState, EngineError>,
     limits: AgentLimits,

@@ -1,5 +1,10 @@
-//! Data folder of an instance. The folder is prepared before the program starts, snapshotted while
-//! the program runs, and snapshotted once more at its end.
+//! Data folder of an instance.
+//!
+//! The folder is prepared before the program starts, snapshotted while the program runs, and
+//! snapshotted once more at its end. The node chooses the snapshot to start from, and `folders`
+//! does the blocking work on the disk; this module ties both to the life of the instance.
+//!
+//! A *trial* is the first run after an update. If it fails, the data returns to its earlier state.
 
 mod attachment;
 mod operations;
@@ -28,7 +33,7 @@ use tokio::{
 };
 
 use super::{
-    folders::{DataFolders, SnapshotContext},
+    folders::SnapshotContext,
     handoff::HandOffState,
     host_state::HostInner,
     instance::Instance,
@@ -47,16 +52,17 @@ pub(crate) struct InstanceFolder {
     stop_grace: Duration,
     /// Notified once the folder is open.
     opened: Notify,
-    /// `true` once the program has ended. Locked during a snapshot, so that the snapshots are in order.
+    /// `true` once the program has ended. Locked during a snapshot, to keep the snapshots in order.
     has_ended: Mutex<bool>,
     /// `true` if the program ends because the agent moves to a different node.
     is_moving: AtomicBool,
-    /// `true` once a client has reached the program through its node. Always `true` for a stack,
-    /// whose clients bypass the node: by published ports, or from other containers.
+    /// `true` once a client has reached the program through its node. Always `true` for
+    /// containers whose clients bypass the node: by published ports, or from other containers.
     has_served: AtomicBool,
     /// Time of the latest client, or of the snapshot that followed the start; `None` before that
     /// snapshot.
     active_at: parking_lot::Mutex<Option<Instant>>,
+    /// Log of the instance, set when the folder is prepared.
     log: OnceLock<InstanceLog>,
 }
 
@@ -66,6 +72,7 @@ impl InstanceFolder {
         let project =
             if let Runtime::Project(project) = &spec.runtime { Some(project) } else { None };
         let is_stack = project.is_some_and(|project| !project.standalone);
+
         Some(Self {
             folder: spec.data.clone()?,
             project: project.map(|project| Box::new(Project::clone(project))),
@@ -73,7 +80,7 @@ impl InstanceFolder {
             opened: Notify::new(),
             has_ended: Mutex::default(),
             is_moving: AtomicBool::new(false),
-            has_served: AtomicBool::new(is_stack),
+            has_served: AtomicBool::new(is_stack || spec.runtime.has_standalone_bindings()),
             active_at: parking_lot::Mutex::default(),
             log: OnceLock::new(),
         })
@@ -102,10 +109,12 @@ impl InstanceFolder {
     ) -> Result<(), ExitReason> {
         let name = &context.instance.name;
         self.log.get_or_init(|| context.log.clone());
+
         let start = tokio::select! {
             start = receive_data(host, context.instance) => start,
             order = orders.recv() => return Err(ended_by(order)),
         };
+
         let open_result = match start {
             Ok(start) => self.open(host, name, start).await,
             Err(error) => Err(error),
@@ -114,16 +123,10 @@ impl InstanceFolder {
             Ok(outcome) => host.report_data(name, outcome).await,
             Err(error) => {
                 host.report_data(name, DataOutcome::Done).await;
-                let is_local = !matches!(error, FetchError::Unavailable(_));
-                let error = format!("its data is not ready: {error}");
-                let reason = if is_local {
-                    ExitReason::CannotRun { error }
-                } else {
-                    ExitReason::NotStarted { error }
-                };
-                return Err(reason);
+                return Err(exit_reason_for(&error));
             }
         }
+
         if !tree::CAN_PAUSE {
             let text = "this system takes snapshots of its data folder only after it has ended";
             context.log.write(LogStream::Host, text.to_owned());
@@ -154,10 +157,12 @@ impl InstanceFolder {
                 folders.open(&name, &start, &exclude, project.as_deref())
             })
         };
+
         let mut result = open().await;
         if let (Err(error), Some(snapshot)) = (&result, &start.snapshot)
             && error.kind() == io::ErrorKind::InvalidData
         {
+            tracing::warn!(agent = %name, "snapshot is incomplete, fetching it again");
             host.store_snapshot(name, snapshot, &start.sources).await?;
             result = open().await;
         }
@@ -178,14 +183,17 @@ impl InstanceFolder {
             let reason = "it has the changes of a failed update, and their snapshot fails";
             return Err(FetchError::Store(reason.to_owned()));
         }
+
         let name = name.clone();
         let result = host.on_disk(move |folders| folders.undo_trial(&name, start)).await;
         let start = result.map_err(|error| FetchError::Store(error.to_string()))?;
+
         if let Some(log) = self.log.get() {
             let text = "restored its data folder to the state before the update; any writes since \
                         then are kept as a conflict";
             log.write(LogStream::Host, text.to_owned());
         }
+
         Ok(start)
     }
 
@@ -194,6 +202,7 @@ impl InstanceFolder {
     pub(crate) async fn close(&self, host: &HostInner, instance: &Instance, reason: &ExitReason) {
         let mut has_ended = self.has_ended.lock().await;
         *has_ended = true;
+
         let is_killed = matches!(reason, ExitReason::StopTimeout { .. });
         let cause = if is_killed { SnapshotCause::Killed } else { SnapshotCause::Stopped };
         let name = instance.name.clone();
@@ -201,14 +210,16 @@ impl InstanceFolder {
         let close_result =
             host.on_disk(move |folders| folders.close(&name, snapshot_context)).await;
         self.report(host, &instance.name, &close_result).await;
+
         if self.is_moving.load(Ordering::Acquire) {
             let name = instance.name.clone();
             let epoch = instance.epoch;
             let successor = host.programs.folders.catalog(&name).successor_start();
-            let result = close_result
-                .and_then(|()| successor.ok_or_else(|| io::Error::other("the folder is gone")))
-                .map(|start| AgentState::from(&start))
-                .map_err(|error| format!("its last snapshot failed: {error}"));
+            let result = match (close_result, successor) {
+                (Ok(()), Some(start)) => Ok(AgentState::from(&start)),
+                (Ok(()), None) => Err("its last snapshot failed: the folder is gone".to_owned()),
+                (Err(error), _) => Err(format!("its last snapshot failed: {error}")),
+            };
             host.emit(HostEvent::Suspended { name, epoch, result }).await;
         }
     }
@@ -229,28 +240,33 @@ impl InstanceFolder {
         if *has_ended {
             return Ok(());
         }
-        match self.snapshot(host, instance).await {
-            Ok(false) => Err(io::Error::other("the program is starting or ending")),
+
+        let result = match self.snapshot(host, instance).await {
+            Ok(true) => Ok(()),
+            Ok(false) => return Err(io::Error::other("the program is starting or ending")),
             // The program has ended meanwhile, and `close` takes the last snapshot.
-            Err(error) if instance.workload().is_none() => Err(error),
-            result => {
-                if result.is_err() {
-                    let name = name.clone();
-                    let mark = move |folders: &DataFolders| {
-                        folders.mark_behind(&name);
-                        Ok(())
-                    };
-                    let _runtime_gone = host.on_disk(mark).await;
-                }
-                let result = result.map(drop);
-                self.report(host, name, &result).await;
-                result
-            }
+            Err(error) if instance.workload().is_none() => return Err(error),
+            Err(error) => Err(error),
+        };
+
+        if result.is_err() {
+            let name = name.clone();
+            let marking = host.on_disk(move |folders| {
+                folders.mark_behind(&name);
+                Ok(())
+            });
+            // This fails only while the runtime shuts down.
+            let _ = marking.await;
         }
+
+        self.report(host, name, &result).await;
+        result
     }
 
+    /// Reports the result of a snapshot to the node, and writes a failure to the instance's log.
     async fn report(&self, host: &HostInner, name: &Name, result: &io::Result<()>) {
         let Err(error) = result else { return host.report_data(name, DataOutcome::Verified).await };
+
         if let Some(log) = self.log.get() {
             log.write(LogStream::Host, format!("no snapshot of its data folder: {error}"));
         }
@@ -267,18 +283,20 @@ impl InstanceFolder {
         let name = &instance.name;
         let agent = name.clone();
         let _guard = host.programs.folders.guard();
-        let scanned_files = host.on_disk(move |folders| folders.scan(&agent)).await?;
-        let mut files = scanned_files;
+
+        let mut files = host.on_disk(move |folders| folders.scan(&agent)).await?;
         let mut pause = (host.programs.folders.now(), Duration::ZERO);
         if !host.programs.folders.catalog(name).is_unchanged(&files) {
             let Some(workload) = instance.workload() else { return Ok(false) };
-            (files, pause) = pause::read_instant(host, instance, &workload, files).await?;
+            let paused = pause::read_instant(host, instance, &workload, files).await?;
+            files = paused.files;
+            pause = (paused.paused_at, paused.paused_for);
         }
+
         let name = name.clone();
         let snapshot_context = self.snapshot_context(SnapshotCause::Running, Some(pause));
-        host.on_disk(move |folders| folders.record(&name, files, snapshot_context))
-            .await
-            .map(|()| true)
+        host.on_disk(move |folders| folders.record(&name, files, snapshot_context)).await?;
+        Ok(true)
     }
 
     fn snapshot_context(
@@ -286,14 +304,29 @@ impl InstanceFolder {
         cause: SnapshotCause,
         pause: Option<(Wall, Duration)>,
     ) -> SnapshotContext {
+        // Changes are incidental if they come from the start of the program, or from its end after
+        // a time without clients. They weigh less than real work when two versions conflict.
         let active_at = *self.active_at.lock();
         let is_incidental = if cause == SnapshotCause::Running {
             active_at.is_none()
         } else {
             active_at.is_some_and(|time| time.elapsed() > self.folder.max_loss())
         };
+
         let has_served = self.has_served.load(Ordering::Acquire);
         SnapshotContext { cause, pause, has_served, is_incidental }
+    }
+}
+
+/// Returns the exit reason of an instance whose data could not be made ready.
+fn exit_reason_for(cause: &FetchError) -> ExitReason {
+    let error = format!("its data is not ready: {cause}");
+
+    // `CannotRun` excludes this computer, which is not at fault if no member provides the files.
+    if matches!(cause, FetchError::Unavailable(_)) {
+        ExitReason::NotStarted { error }
+    } else {
+        ExitReason::CannotRun { error }
     }
 }
 
@@ -305,15 +338,18 @@ async fn receive_data(host: &HostInner, instance: &Instance) -> Result<DataStart
     let no_state =
         || FetchError::Unavailable("the computer provided no data for the start".to_owned());
     let handoff = instance.handoff.as_ref().ok_or_else(no_state)?;
-    // Prefetches the newest snapshot first. A moving agent keeps running on its old node until
+
+    // The newest snapshot is prefetched first. A moving agent keeps running on its old node until
     // `Warm` is emitted, so this shortens its downtime.
     tokio::select! {
         biased;
         _state = handoff.wait_for_state() => {}
         result = prefetch(host, name) => result?,
     }
+
     originals::check_return(host, name, handoff).await?;
     host.emit(HostEvent::Warm { name: name.clone(), epoch }).await;
+
     let state = handoff.wait_for_state().await;
     let start = state.as_ref().and_then(DataStart::from_state).ok_or_else(no_state)?;
     if let Some(snapshot) = &start.snapshot
@@ -321,6 +357,7 @@ async fn receive_data(host: &HostInner, instance: &Instance) -> Result<DataStart
     {
         host.store_snapshot(name, snapshot, &start.sources).await?;
     }
+
     Ok(start)
 }
 
@@ -332,6 +369,7 @@ async fn prefetch(host: &HostInner, name: &Name) -> Result<(), FetchError> {
     else {
         return Ok(());
     };
+
     match host.store_snapshot(name, &snapshot, &sources).await {
         Ok(()) => host.stage(name, snapshot.files).await,
         // Later snapshots may have replaced this one meanwhile.
@@ -351,6 +389,7 @@ pub(crate) async fn follow_folder(
     let name = &instance.name;
     let started = Notify::new();
     folder.opened.notified().await;
+
     let report_start = async {
         handoff.ready().await;
         if handoff.open() {
@@ -358,24 +397,30 @@ pub(crate) async fn follow_folder(
             started.notify_one();
         }
     };
+
     // Snapshots begin before the program has started, because a start may take minutes and change
     // files.
     let take_snapshots = async {
         if !tree::CAN_PAUSE {
             return std::future::pending::<()>().await;
         }
+
         let mut cost = Duration::ZERO;
         loop {
+            // The interval depends on how long the last snapshot took. The start cuts it short.
             let interval = folder.folder.interval(cost);
             let follows_start = time::timeout(interval, started.notified()).await.is_ok();
+
             let start_time = Instant::now();
             let _reported = folder.snapshot_and_report(host, instance).await;
             cost = start_time.elapsed();
+
             if follows_start {
                 *folder.active_at.lock() = Some(Instant::now());
             }
         }
     };
+
     tokio::join!(
         report_start,
         take_snapshots,

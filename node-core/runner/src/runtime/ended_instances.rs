@@ -1,4 +1,7 @@
 //! Queue of the ended instances whose containers still exist.
+//!
+//! Removing a container can take long, because the files that it wrote are saved first. An instance
+//! therefore only queues its containers here, and `container::cleanup` removes them afterwards.
 
 use std::{collections::VecDeque, sync::Arc};
 
@@ -8,14 +11,17 @@ use tokio::sync::{Notify, OnceCell};
 
 use super::stack_table::StackTable;
 
-/// Ended instances, in the order of their removal. Starts of an agent with many entries are delayed.
+/// Ended instances, in the order of their removal.
+///
+/// The starts of an agent with many entries are delayed.
 #[derive(Debug)]
 pub(crate) struct EndedInstances {
     /// Stacks whose containers have not ended.
     pub(crate) stacks: Arc<StackTable>,
-    /// Set once the instances of earlier processes of this node are ended and queued.
+    /// Set once the instances that earlier processes of this node left are ended and queued.
     pub(crate) swept: OnceCell<()>,
     queue: Mutex<VecDeque<EndedInstance>>,
+    /// Wakes the task that waits for the first entry.
     pushed: Notify,
 }
 
@@ -58,11 +64,13 @@ impl EndedInstances {
         }
     }
 
-    /// Drops the first instance, or moves it to the end if its removal `is_repeated`.
+    /// Drops the first instance, or moves it to the end if its removal has to be repeated.
     pub(crate) fn finish_first(&self, is_repeated: bool) {
         let mut queue = self.queue.lock();
-        let first = queue.pop_front();
-        queue.extend(first.filter(|_| is_repeated));
+        let Some(first) = queue.pop_front() else { return };
+        if is_repeated {
+            queue.push_back(first);
+        }
     }
 
     /// Returns the number of queued instances of an agent.

@@ -1,4 +1,8 @@
 //! Commands that people run in an instance: beside its program, or in one of its containers.
+//!
+//! A command shares the secrets and the data folder of its instance. The commands beside a program
+//! are separate processes, so they are tracked here: they pause with the program for a snapshot,
+//! and end before its last snapshot.
 
 use std::{io, sync::Arc};
 
@@ -71,8 +75,9 @@ impl InstanceExecs {
     }
 }
 
-/// Copies input to `writer`. Returns the next size of the terminal; `None` at the end of the input,
-/// and once the command reads no more.
+/// Copies input to `writer` until the terminal is resized, and returns the new size.
+///
+/// Returns `None` at the end of the input, and once the command stops reading.
 pub(crate) async fn copy_input(
     input: &mut mpsc::Receiver<ExecInput>,
     writer: &mut (impl AsyncWrite + Unpin + Send),
@@ -95,7 +100,11 @@ pub(crate) async fn copy_output(
     let mut buffer = vec![0; ExecCommand::MAX_CHUNK_LEN];
     loop {
         let length = reader.read(&mut buffer).await?;
-        let Some(bytes) = buffer.get(..length).filter(|_| length > 0) else { return Ok(()) };
+        if length == 0 {
+            return Ok(());
+        }
+
+        let Some(bytes) = buffer.get(..length) else { return Ok(()) };
         let piece = match stream {
             JobStream::Stdout => ExecOutput::Stdout { base64: bytes.into() },
             JobStream::Stderr => ExecOutput::Stderr { base64: bytes.into() },

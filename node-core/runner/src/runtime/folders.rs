@@ -1,9 +1,13 @@
-//! Data folders of agents on the disk of this node, their catalogs, and their snapshots in the content
-//! store.
+//! Data folders of agents on the disk of this node, their catalogs, and their snapshots in the
+//! content store.
 //!
 //! Each agent has a directory with its data folder, its catalog, and the staged files of a
 //! snapshot. The data folder is replaced by renaming the staged files. Staged files may be deleted
 //! at any time. Parts of a data folder may lie elsewhere on the computer: see `places`.
+//!
+//! The *catalog* lists the snapshots of an agent, and says which version its folder has. A folder
+//! is *open* from the start of an instance until its last snapshot, and so also after a crash. A
+//! *tree* is the content of one snapshot in the store.
 
 mod access;
 mod adoption;
@@ -51,6 +55,7 @@ pub(crate) struct DataFolders {
     root: PathBuf,
     content: ContentStore,
     node: NodeId,
+    /// Wall clock that dates the snapshots.
     wall: fn() -> Wall,
     /// Proxy for files of other users; `None` if the node may access them itself.
     proxy: Option<Box<dyn ProxySource>>,
@@ -65,6 +70,7 @@ pub(crate) struct DataFolders {
 /// Locks and catalog of one agent. The locks are taken in the order of the fields.
 #[derive(Debug, Default)]
 struct AgentEntry {
+    /// Held while the data folder is scanned, opened or replaced.
     folder: Mutex<FolderUse>,
     /// Held while the staged files change.
     staging: Mutex<()>,
@@ -75,6 +81,7 @@ struct AgentEntry {
     catalog: RwLock<Arc<Catalog>>,
 }
 
+/// State of a data folder that is kept only in memory.
 #[derive(Debug, Default)]
 struct FolderUse {
     /// `true` from the start of an instance to its last snapshot.
@@ -137,6 +144,7 @@ impl DataFolders {
             shed_counts: Mutex::default(),
             missing: Mutex::default(),
         };
+
         folders.load_catalogs();
         folders
     }
@@ -153,8 +161,10 @@ impl DataFolders {
 
     /// Returns the catalog of an agent, which is empty if this node has nothing of it.
     pub(crate) fn catalog(&self, name: &Name) -> Arc<Catalog> {
-        let agent_entry = self.agents.lock().get(name).cloned();
-        agent_entry.map(|agent_entry| Arc::clone(&agent_entry.catalog.read())).unwrap_or_default()
+        let Some(agent_entry) = self.agents.lock().get(name).cloned() else {
+            return Arc::default();
+        };
+        Arc::clone(&agent_entry.catalog.read())
     }
 
     /// Returns the catalogs of all agents.
@@ -171,7 +181,7 @@ impl DataFolders {
         (self.wall)()
     }
 
-    /// Protects the objects that are stored from now on from eviction, until the result is dropped.
+    /// Protects newly stored objects from eviction, until the result is dropped.
     pub(crate) fn guard(&self) -> EvictionGuard {
         self.content.guard()
     }
@@ -182,9 +192,10 @@ impl DataFolders {
         self.catalog(name).has_folder_for(start) && self.path(name).is_dir()
     }
 
-    /// Prepares the folder for an instance. A folder that descends from `start` is used as it is.
-    /// Otherwise its files are snapshotted, and replaced by those of `start`, which must be in the
-    /// store.
+    /// Prepares the folder for an instance.
+    ///
+    /// A folder that descends from `start` is used as it is. Otherwise its files are snapshotted,
+    /// and replaced by the files of `start`, which must be in the store.
     ///
     /// # Errors
     ///
@@ -222,7 +233,8 @@ impl DataFolders {
         let FolderRequest { start, exclude, .. } = request;
         let path = self.agent_path(name);
         let has_files = self.folder_exists(name)? && path.join(FILES).is_dir();
-        // First reconciles the catalog with the presence of the folder on the disk.
+
+        // The catalog must first agree with the disk on whether the folder exists.
         self.update(name, |catalog| match (&catalog.folder, has_files) {
             (Some(_), false) => catalog.folder = None,
             (None, true) => {
@@ -231,10 +243,10 @@ impl DataFolders {
             }
             (Some(_), true) | (None, false) => {}
         })?;
+
         if has_files && !self.catalog(name).has_folder_for(start) {
             // Changes that this snapshot finds may turn the folder into a descendant of `start`.
-            let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
-            self.snapshot(name, folder, context)?;
+            self.snapshot_stopped(name, folder)?;
         }
 
         let old_catalog = self.catalog(name);
@@ -242,35 +254,42 @@ impl DataFolders {
             catalog.open(self.node, start);
             catalog.exclude = exclude.to_vec();
         };
-        let mut outcome = DataOutcome::Verified;
-        if old_catalog.has_folder_for(start) {
-            if start.adopts_since.is_some() {
-                // Keeps the files as the earlier version left them. After a failure the folder counts
-                // as behind, and the program still has its files.
-                let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
-                let _reported_later = self.snapshot(name, folder, context);
-            } else if start.trial.is_some() {
-                // A failed trial returns to the last snapshot, which may lack changes made by hand.
-                let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
-                self.snapshot(name, folder, context)?;
-            }
-            let result = self.update(name, open);
-            if old_catalog.folder.as_ref().is_some_and(|folder| folder.is_open()) {
-                // A failed update, as on a full disk, is ignored here, because the stored catalog
-                // already marks the folder as open.
-                outcome = DataOutcome::Done;
-            } else {
-                result?;
-            }
-        } else {
+        if !old_catalog.has_folder_for(start) {
             self.check_unedited(name)?;
             self.replace_folder(name, folder, request, open)?;
+            self.unstash(name, start.set)?;
+            return Ok(DataOutcome::Verified);
         }
+
+        if start.adopts_since.is_some() {
+            // This snapshot keeps the files as the earlier version left them. After a failure the
+            // folder is reported as behind, and the program still has its files.
+            if let Err(error) = self.snapshot_stopped(name, folder) {
+                tracing::debug!(agent = %name, %error, "cannot snapshot an adopted folder");
+            }
+        } else if start.trial.is_some() {
+            // A failed trial returns to the last snapshot, which may lack changes made by hand.
+            self.snapshot_stopped(name, folder)?;
+        }
+
+        // If the stored catalog already marks the folder as open, the instance can start even if
+        // the update fails, as it would on a full disk.
+        let was_open = old_catalog.folder.as_ref().is_some_and(|folder| folder.is_open());
+        let result = self.update(name, open);
+        if !was_open {
+            result?;
+        }
+
         self.unstash(name, start.set)?;
-        Ok(outcome)
+        Ok(if was_open { DataOutcome::Done } else { DataOutcome::Verified })
     }
 
-    /// Replaces the files of a freshly snapshotted folder, and records that by `commit`.
+    /// Snapshots a folder that no instance uses.
+    fn snapshot_stopped(&self, name: &Name, folder: &mut FolderUse) -> io::Result<()> {
+        self.snapshot(name, folder, SnapshotContext::without_instance(SnapshotCause::Stopped))
+    }
+
+    /// Replaces the files of a freshly snapshotted folder. `commit` records that in the catalog.
     fn replace_folder(
         &self,
         name: &Name,
@@ -279,14 +298,17 @@ impl DataFolders {
         commit: impl FnOnce(&mut Catalog),
     ) -> io::Result<()> {
         let FolderRequest { start, exclude, owners } = request;
-        let (agent_entry, path) = (self.agent_entry(name), self.agent_path(name));
+        let agent_entry = self.agent_entry(name);
+        let path = self.agent_path(name);
         self.check_replaceable(name)?;
 
+        // The new files are written completely before the folder is touched.
         let _guard = self.guard();
         let staging = agent_entry.staging.lock();
         let content = start.snapshot.as_ref().map(|snapshot| snapshot.files.content);
         self.write_staged(name, content)?;
         self.restore_owners(name, content, owners)?;
+
         if path.join(FILES).is_dir() {
             self.check_saved(name, folder)?;
         }
@@ -304,14 +326,16 @@ impl DataFolders {
         covey_os::folder::sync(&path)?;
         folder.scanned = content;
         drop(staging);
+        tracing::debug!(agent = %name, "replaced the data folder");
 
         self.repair_places(name)?;
         self.remove(&path.join(DISCARDED))?;
         self.reset_owners(name, owners)
     }
 
-    /// Checks that nothing has written to the folder since its last snapshot, or still does. Staging
-    /// can take minutes, in which a person may copy files in.
+    /// Checks that nothing has written to the folder since its last snapshot, or still does.
+    ///
+    /// Staging can take minutes, in which a person may copy files in.
     fn check_saved(&self, name: &Name, folder: &mut FolderUse) -> io::Result<()> {
         self.check_unused(name)?;
 
@@ -330,39 +354,46 @@ impl DataFolders {
         let agent_entry = self.agent_entry(name);
         let path = self.agent_path(name);
         let mut folder = agent_entry.folder.lock();
-        let can_retire = || {
-            let catalog = self.catalog(name);
-            catalog.folder.as_ref().is_some_and(|record| {
-                (!record.is_open() || self.has_grants(name)) && record.version == *version
-            })
-        };
-        if folder.has_instance || !can_retire() || self.check_unused(name).is_err() {
+
+        if folder.has_instance
+            || !self.can_retire(name, version)
+            || self.check_unused(name).is_err()
+        {
             return Ok(());
         }
         if self.has_grants(name) {
             return self.end_grants(name, &mut folder);
         }
 
-        self.snapshot(
-            name,
-            &mut folder,
-            SnapshotContext::without_instance(SnapshotCause::Stopped),
-        )?;
-        // Checks again, because the snapshot may have found changes and advanced the version.
-        if can_retire() {
-            let _staging = agent_entry.staging.lock();
-            self.stash_unsaved(name, &[])?;
-            self.remove(&path.join(STAGED))?;
-            fs::rename(path.join(FILES), path.join(STAGED))?;
-            covey_os::folder::sync(&path)?;
-            self.update(name, |catalog| catalog.folder = None)?;
+        // The snapshot may find changes and advance the version, so the check is repeated.
+        self.snapshot_stopped(name, &mut folder)?;
+        if !self.can_retire(name, version) {
+            return Ok(());
+        }
 
-            // A shell follows the rename. Its writes have to fail, because staging would erase them.
-            if writers::is_entered(&path.join(STAGED)) {
-                self.remove(&path.join(STAGED))?;
-            }
+        let _staging = agent_entry.staging.lock();
+        let staged_path = path.join(STAGED);
+        self.stash_unsaved(name, &[])?;
+        self.remove(&staged_path)?;
+        fs::rename(path.join(FILES), &staged_path)?;
+        covey_os::folder::sync(&path)?;
+        self.update(name, |catalog| catalog.folder = None)?;
+        tracing::info!(agent = %name, "retired the data folder");
+
+        // A shell that is inside the folder follows the rename. Its writes have to fail, because
+        // the next staging would erase them.
+        if writers::is_entered(&staged_path) {
+            self.remove(&staged_path)?;
         }
         Ok(())
+    }
+
+    /// Returns `true` if the folder has `version`, and is closed or has places.
+    fn can_retire(&self, name: &Name, version: &Version) -> bool {
+        let catalog = self.catalog(name);
+        let Some(folder) = &catalog.folder else { return false };
+
+        (!folder.is_open() || self.has_grants(name)) && folder.version == *version
     }
 
     /// Adds a snapshot of another node, all of whose files are in the store.
@@ -374,27 +405,36 @@ impl DataFolders {
     /// Returns the start from that snapshot, or `start` itself if it undoes no trial.
     pub(crate) fn undo_trial(&self, name: &Name, mut start: DataStart) -> io::Result<DataStart> {
         let Some(trial) = start.trial_to_undo() else { return Ok(start) };
+
         let _guard = self.guard();
-        let files = trial.before.map_or_else(|| self.store_empty_folder(name), Ok)?;
-        // The files of the failed version are no writes that a person has to decide about.
-        if let Some(last) = &start.snapshot
-            && self
-                .content
-                .differs_only_in_program(files.content, last.files.content)
-                .unwrap_or(false)
-        {
-            start.fork = Some(last.version.position());
+        let files = match trial.before {
+            Some(files) => files,
+            None => self.store_empty_folder(name)?,
+        };
+
+        // The program files of the failed version are not data that a person has to decide about.
+        if let Some(last) = &start.snapshot {
+            let only_program_differs =
+                self.content.differs_only_in_program(files.content, last.files.content);
+            if only_program_differs.unwrap_or(false) {
+                start.fork = Some(last.version.position());
+            }
         }
+
         let context = SnapshotContext::without_instance(SnapshotCause::Restored);
         let capture = self.capture(files, context)?;
         self.update(name, |catalog| start = catalog.undo_trial(self.node, &start, &capture))?;
+
+        tracing::info!(agent = %name, "undid the data changes of a failed update");
         Ok(start)
     }
 
+    /// Stores a tree without files, and empties the staged files to do so.
     fn store_empty_folder(&self, name: &Name) -> io::Result<SnapshotFiles> {
         let agent_entry = self.agent_entry(name);
         let _staging = agent_entry.staging.lock();
         self.write_staged(name, None)?;
+
         let path = self.agent_path(name).join(STAGED);
         self.content.put_data(name, &path, &[], None).map(files_of).map_err(io::Error::other)
     }
@@ -405,33 +445,40 @@ impl DataFolders {
         let agent_entry = self.agent_entry(name);
         let staged_path = self.agent_path(name).join(STAGED);
         let _staging = agent_entry.staging.lock();
+
         if self.catalog(name).folder.as_ref().is_some_and(|folder| folder.is_open()) {
             return Ok(());
         }
+
         let needed_bytes =
             if staged_path.is_dir() || self.has_grants(name) { 0 } else { files.size };
         self.stage_with_room(name, files.content, needed_bytes)
     }
 
-    /// Stages a tree, unless it would take the reserve of the disk. The caller holds the staging lock.
+    /// Stages a tree, unless it would take the disk's reserve. The caller holds the staging lock.
     fn stage_with_room(
         &self,
         name: &Name,
         content: ContentId,
         needed_bytes: u64,
     ) -> io::Result<()> {
-        let has_room = |needed_bytes: u64| {
-            let room = volume::usable_room(&self.root);
-            room.is_none_or(|(free, total)| {
-                free.saturating_sub(needed_bytes) > volume::reserve(total)
-            })
+        let result = if self.has_room(needed_bytes) {
+            self.write_staged(name, Some(content))
+        } else {
+            Ok(())
         };
-        let result =
-            if has_room(needed_bytes) { self.write_staged(name, Some(content)) } else { Ok(()) };
-        if result.is_err() || !has_room(0) {
+
+        // `needed_bytes` is only an estimate, so the room is checked again afterwards.
+        if result.is_err() || !self.has_room(0) {
             self.remove(&self.agent_path(name).join(STAGED))?;
         }
         result
+    }
+
+    /// Returns `true` if `needed_bytes` leave the reserve of the disk free, or if that is unknown.
+    fn has_room(&self, needed_bytes: u64) -> bool {
+        let Some((free, total)) = volume::usable_room(&self.root) else { return true };
+        free.saturating_sub(needed_bytes) > volume::reserve(total)
     }
 
     /// Deletes the staged files.
@@ -455,44 +502,56 @@ impl DataFolders {
         let agent_entry = self.agent_entry(name);
         let path = self.agent_path(name);
         let _writing = agent_entry.writing.lock();
+
         let old_catalog = Arc::clone(&agent_entry.catalog.read());
         let mut catalog = Catalog::clone(&old_catalog);
         change(&mut catalog);
         if catalog == *old_catalog {
             return Ok(old_catalog);
         }
+
         catalog.revision += 1;
         catalog.has_originals = self.has_grants(name);
         self.name_links(name, &old_catalog, &mut catalog);
+
         let owner = owner_of(name);
         let old_trees = snapshot_trees(&old_catalog);
         let new_trees = snapshot_trees(&catalog);
-        let all_trees: Vec<ContentId> = old_trees
-            .iter()
-            .chain(new_trees.iter().filter(|tree| !old_trees.contains(tree)))
-            .copied()
-            .collect();
+        let mut all_trees = old_trees.clone();
+        all_trees.extend(new_trees.iter().filter(|tree| !old_trees.contains(tree)));
 
         create_private(&path)?;
         if old_catalog.revision == 0 {
-            // Kept trees without a catalog count as a loss, so no crash may leave that state.
+            // Kept trees without a catalog count as a loss, so an empty catalog is written first.
             volume::replace(&path.join(CATALOG), &serde_json::to_vec(&*old_catalog)?)?;
-            self.root.ancestors().take(2).try_for_each(covey_os::folder::sync)?;
+            self.sync_root()?;
         }
+
         if all_trees != old_trees {
             self.content.keep(&owner, &all_trees).map_err(io::Error::other)?;
         }
+
         crash_point();
         volume::replace(&path.join(CATALOG), &serde_json::to_vec(&catalog)?)?;
         crash_point();
+
         let catalog = Arc::new(catalog);
         *agent_entry.catalog.write() = Arc::clone(&catalog);
-        if all_trees.iter().any(|content| !new_trees.contains(content))
-            && let Err(error) = self.content.keep(&owner, &new_trees)
-        {
+
+        let has_dropped_trees = all_trees.iter().any(|tree| !new_trees.contains(tree));
+        if has_dropped_trees && let Err(error) = self.content.keep(&owner, &new_trees) {
             tracing::warn!(agent = %name, %error, "files of a deleted snapshot stay until the next one");
         }
+
         Ok(catalog)
+    }
+
+    /// Makes the new directory of an agent durable, and the root, which may be new as well.
+    fn sync_root(&self) -> io::Result<()> {
+        for directory in self.root.ancestors().take(2) {
+            covey_os::folder::sync(directory)?;
+        }
+        Ok(())
     }
 
     /// Makes the staged files equal to `content` without its places, or empty.
@@ -506,6 +565,9 @@ impl DataFolders {
 
         let _guard = self.guard();
         let content = self.own_part(name, content)?;
+
+        // Two kinds of errors matter to callers: `InvalidData` makes a start fetch its snapshot
+        // again, and `PermissionDenied` makes `reclaiming` retry.
         self.reclaiming(&staged_path, || match self.content.update_folder(content, &staged_path) {
             Err(error @ ContentError::Missing(_)) => {
                 Err(io::Error::new(io::ErrorKind::InvalidData, error))
@@ -531,13 +593,14 @@ fn owner_of(name: &Name) -> String {
     format!("{OWNER_PREFIX}{name}")
 }
 
+/// Returns the trees that the store must keep for a catalog, without duplicates.
 fn snapshot_trees(catalog: &Catalog) -> Vec<ContentId> {
-    let mut trees: Vec<ContentId> = Vec::new();
-    let next_base = catalog.trial.and_then(|trial| trial.before).map(|files| files.content);
+    let of_snapshots = catalog.snapshots.iter().flat_map(DataSnapshot::trees);
+    let before_trial = catalog.trial.and_then(|trial| trial.before).map(|files| files.content);
     let prepared = catalog.replacement.and_then(|stage| stage.prepared_tree());
-    for tree in
-        catalog.snapshots.iter().flat_map(DataSnapshot::trees).chain(next_base).chain(prepared)
-    {
+
+    let mut trees: Vec<ContentId> = Vec::new();
+    for tree in of_snapshots.chain(before_trial).chain(prepared) {
         if !trees.contains(&tree) {
             trees.push(tree);
         }
@@ -553,7 +616,8 @@ fn files_of(summary: StoredFolder) -> SnapshotFiles {
 /// Durably renames `folder` to `DISCARDED`, if it exists. That name must be free.
 fn rename_away(agent_dir: &Path, folder: &str) -> io::Result<()> {
     match fs::rename(agent_dir.join(folder), agent_dir.join(DISCARDED)) {
+        Ok(()) => covey_os::folder::sync(agent_dir),
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
-        result => result.and_then(|()| covey_os::folder::sync(agent_dir)),
+        Err(error) => Err(error),
     }
 }

@@ -1,8 +1,9 @@
 //! Admission of calls to an instance whose state is handed off.
 //!
-//! The node decides when a hand-off happens; this module ensures that no call is lost in it. A call
-//! is either handled before the export and reflected in the exported state, or held back until the
-//! agent resumes.
+//! A *hand-off* moves an agent together with its state: the old instance is suspended and exports
+//! the state, and the next instance restores it. The node decides when that happens; this module
+//! ensures that no call is lost on the way. A call is either handled before the export and
+//! reflected in the exported state, or held back until the agent resumes.
 
 use std::{
     sync::atomic::{AtomicU32, AtomicU64, Ordering},
@@ -38,7 +39,7 @@ pub(crate) struct HandOffState {
     /// Locked for reading during the delivery of a call. Taking the write lock therefore waits
     /// until no delivery is in progress.
     delivery: RwLock<()>,
-    /// State to restore, `Some(None)` for a start without one; `None` until known.
+    /// State to restore. `None` until it is known, and `Some(None)` for a start without a state.
     state: watch::Sender<Option<Option<AgentState>>>,
     /// Set once the instance is ready to restore its state.
     is_ready: watch::Sender<bool>,
@@ -56,9 +57,13 @@ pub(crate) struct HandOffState {
 }
 
 impl HandOffState {
-    /// Creates the hand-off state; `None` if new instances begin without the state of the last one.
+    /// Creates the hand-off state; `None` if the agent keeps no state from instance to instance.
     pub(crate) fn new(spec: &AgentSpec) -> Option<Self> {
-        spec.keeps_state().then(|| Self {
+        if !spec.keeps_state() {
+            return None;
+        }
+
+        Some(Self {
             intake: watch::Sender::new(CallIntake::Waiting),
             delivery: RwLock::new(()),
             state: watch::Sender::new(None),
@@ -97,13 +102,14 @@ impl HandOffState {
     pub(crate) async fn wait_for_state(&self) -> Option<AgentState> {
         let mut receiver = self.state.subscribe();
         // Cannot fail, because the sender lives as long as the instance.
-        receiver.wait_for(Option::is_some).await.ok().and_then(|state| state.clone()).flatten()
+        let state = receiver.wait_for(Option::is_some).await.ok()?;
+        state.clone().flatten()
     }
 
     /// Waits until [`Self::mark_ready`].
     pub(crate) async fn ready(&self) {
         // Cannot fail, because the sender lives as long as the instance.
-        let _ready = self.is_ready.subscribe().wait_for(|ready| *ready).await.is_ok();
+        let _ = self.is_ready.subscribe().wait_for(|ready| *ready).await;
     }
 
     /// Admits calls to an instance that has its state; returns `false` if the instance is stopping.
@@ -132,25 +138,29 @@ impl HandOffState {
     ///
     /// # Errors
     ///
-    /// [`LocalCallError::Busy`] if too many calls wait; [`LocalCallError::Stopping`] if the agent admits no
-    /// more calls, or none before the deadline. The call was not executed.
+    /// [`LocalCallError::Busy`] if too many calls wait; [`LocalCallError::Stopping`] if the agent
+    /// admits no more calls, or none before the deadline. In both cases the call was not executed.
     pub(crate) async fn admit(&self, deadline: Instant) -> Result<(), LocalCallError> {
-        if !self.is_open() {
-            let held_call = HeldCall(&self.held);
-            if self.held.fetch_add(1, Ordering::AcqRel) >= self.max_held {
-                return Err(LocalCallError::Busy);
-            }
-            let mut intake = self.intake.subscribe();
-            let admission =
-                intake.wait_for(|state| matches!(state, CallIntake::Open | CallIntake::Closed));
-            let admission = timeout_at(deadline, admission).await;
-            drop(held_call);
-            match admission {
-                Ok(Ok(intake)) if *intake == CallIntake::Open => {}
-                _ => return Err(LocalCallError::Stopping),
-            }
+        if self.is_open() {
+            return Ok(());
         }
-        Ok(())
+
+        // The guard undoes the increment on every way out, even if the caller cancels the wait.
+        let held_call = HeldCall(&self.held);
+        if self.held.fetch_add(1, Ordering::AcqRel) >= self.max_held {
+            return Err(LocalCallError::Busy);
+        }
+
+        let mut intake = self.intake.subscribe();
+        let open_or_closed =
+            intake.wait_for(|state| matches!(state, CallIntake::Open | CallIntake::Closed));
+        let admission = timeout_at(deadline, open_or_closed).await;
+        drop(held_call);
+
+        match admission {
+            Ok(Ok(state)) if *state == CallIntake::Open => Ok(()),
+            _ => Err(LocalCallError::Stopping),
+        }
     }
 
     /// Delivers a call; `None` if the agent no longer admits calls, and the caller has to wait
@@ -160,6 +170,7 @@ impl HandOffState {
         if !self.is_open() {
             return None;
         }
+
         self.delivered.fetch_add(1, Ordering::AcqRel);
         Some(deliver())
     }
@@ -169,15 +180,16 @@ impl HandOffState {
         *self.intake.borrow() == CallIntake::Open
     }
 
-    /// Returns the number of messages that the agent has completed. `pending` counts the others.
+    /// Returns the number of messages that the agent has completed. `pending` returns the number
+    /// of messages that are still queued or in progress.
     pub(crate) fn completed_messages(&self, pending: impl FnOnce() -> u32) -> u64 {
         // The write lock excludes deliveries while both counters are read.
         let _delivery_lock = self.delivery.write();
         self.delivered.load(Ordering::Acquire).saturating_sub(pending().into())
     }
 
-    /// Holds back new calls, and returns the generation of this suspension; `None` unless calls were
-    /// admitted.
+    /// Holds back new calls, and returns the generation of this suspension. Returns `None` if the
+    /// instance was not admitting calls.
     pub(crate) fn hold(&self) -> Option<u64> {
         let generation = self.generation.fetch_add(1, Ordering::AcqRel) + 1;
         if !self.switch_intake(CallIntake::Open, CallIntake::Held) {
@@ -189,13 +201,14 @@ impl HandOffState {
         Some(generation)
     }
 
-    /// Returns `true` if no resumption or other suspension has followed the suspension `generation`.
+    /// Returns `true` if no resumption or other suspension has followed the suspension
+    /// `generation`.
     pub(crate) fn is_current(&self, generation: u64) -> bool {
         self.generation.load(Ordering::Acquire) == generation
     }
 }
 
-/// Counts a call that is held back.
+/// Guard that decrements the number of held calls when it is dropped.
 struct HeldCall<'a>(&'a AtomicU32);
 
 impl Drop for HeldCall<'_> {

@@ -1,4 +1,7 @@
 //! State of a host that all its instances share.
+//!
+//! The task of each instance reaches the logs, the node's event channel and the resources of the
+//! runtimes through `HostInner`.
 
 use std::{
     collections::BTreeMap,
@@ -29,6 +32,7 @@ pub(crate) struct HostInner {
     pub(crate) ended: Notify,
     /// Network in which the containers of this node reach it; `None` before the first one starts.
     pub(crate) container_networks: watch::Sender<ContainerNetworks>,
+    /// Resources that programs and containers share, such as ports and data folders.
     pub(crate) programs: super::resources::RuntimeResources,
 }
 
@@ -38,32 +42,44 @@ impl HostInner {
         self.closed.load(Ordering::Acquire)
     }
 
+    /// Reports an event to the node's driver, waiting for room in the channel.
     pub(crate) async fn emit(&self, event: HostEvent) {
-        let _driver_gone = self.events.send(event).await;
+        // Sending fails only once the driver has ended, and then nobody needs the event.
+        let _ = self.events.send(event).await;
     }
 }
 
-/// Number of unexpected exits of each agent, with the time of the last one.
+/// Number of unexpected exits of each agent.
 #[derive(Debug, Default)]
-pub(crate) struct ExitCounts(Mutex<BTreeMap<Name, (u64, Instant)>>);
+pub(crate) struct ExitCounts(Mutex<BTreeMap<Name, AgentExits>>);
+
+#[derive(Debug)]
+struct AgentExits {
+    count: u64,
+    last_exit: Instant,
+}
 
 impl ExitCounts {
     /// Time for which a count is kept after the last exit, because the agent may run elsewhere for
     /// a while and then return.
     const RETENTION: Duration = Duration::from_mins(10);
 
+    /// Counts an exit, unless it followed a request to stop.
     pub(crate) fn record(&self, name: &Name, reason: &ExitReason) {
         if matches!(reason, ExitReason::Stopped | ExitReason::StopTimeout { .. }) {
             return;
         }
-        let mut exits = self.0.lock();
-        exits.retain(|_, (_, last_exit)| last_exit.elapsed() < Self::RETENTION);
-        let (count, last_exit) = exits.entry(name.clone()).or_insert((0, Instant::now()));
-        (*count, *last_exit) = (*count + 1, Instant::now());
+
+        let mut agents = self.0.lock();
+        agents.retain(|_, exits| exits.last_exit.elapsed() < Self::RETENTION);
+
+        let now = Instant::now();
+        let exits = agents.entry(name.clone()).or_insert(AgentExits { count: 0, last_exit: now });
+        exits.count += 1;
+        exits.last_exit = now;
     }
 
     pub(crate) fn count(&self, name: &Name) -> u64 {
-        let exits = self.0.lock();
-        exits.get(name).map_or(0, |(count, _)| *count)
+        self.0.lock().get(name).map_or(0, |exits| exits.count)
     }
 }

@@ -1,5 +1,8 @@
 //! Hosted APIs for language models: endpoints at a URL, which usually require an API key.
 //!
+//! An instance of such an agent has no process. It polls the API's list of models, which serves as
+//! its health check, and forwards the requests of clients with the key added.
+//!
 //! The key is decrypted for each request. No log or response contains it.
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
@@ -42,7 +45,7 @@ pub(crate) struct HostedApi {
     /// Name of the secret with the API key; empty for an API that needs no key.
     key: Vec<SecretName>,
     node: Arc<dyn NodeApi>,
-    /// Latest list of models, as the API sent it; empty before the first.
+    /// Latest list of models, as the API sent it; empty until the API has responded.
     models: watch::Sender<Bytes>,
 }
 
@@ -92,18 +95,19 @@ impl HostedApi {
         }
     }
 
-    /// Returns the latest list of models, as the API sent it; empty before the first.
+    /// Returns the latest list of models, as the API sent it; empty until the API has responded.
     pub(crate) fn models(&self) -> Bytes {
         self.models.borrow().clone()
     }
 
+    /// Returns `true` if the API runs on this computer.
     pub(crate) fn is_on_loopback(&self) -> bool {
-        let url = Url::parse(&self.url);
-        url.is_ok_and(|url| matches!(url.host_str(), Some("localhost" | "127.0.0.1" | "[::1]")))
+        let Ok(url) = Url::parse(&self.url) else { return false };
+        matches!(url.host_str(), Some("localhost" | "127.0.0.1" | "[::1]"))
     }
 
-    /// Keeps the list of models current until the API refuses the key or is lost, or an order ends the
-    /// instance. Calls `on_started` once the API answers, however long that takes.
+    /// Keeps the list of models current until the API refuses the key or is lost, or an order ends
+    /// the instance. Calls `on_started` once the API answers, however long that takes.
     pub(crate) async fn run_to_end(
         &self,
         orders: &mut mpsc::Receiver<TerminateOrder>,
@@ -114,6 +118,7 @@ impl HostedApi {
             reason = self.poll_models(log, on_started) => reason,
             order = orders.recv() => ended_by(order),
         };
+
         log.write(LogStream::Host, format!("ended: {reason}"));
         reason
     }
@@ -122,45 +127,64 @@ impl HostedApi {
     async fn poll_models(&self, log: &InstanceLog, on_started: impl FnOnce() + Send) -> ExitReason {
         let mut on_started = Some(on_started);
         let mut failures = 0;
+
         loop {
-            let failure = match self.fetch_models().await {
+            match self.fetch_models().await {
                 Ok(models) => {
                     self.models.send_replace(models);
                     failures = 0;
+
                     if let Some(on_started) = on_started.take() {
                         log.write(LogStream::Host, format!("{} answers", self.url));
                         on_started();
                     }
                     sleep(LIST_INTERVAL).await;
-                    continue;
                 }
-                Err(failure) => failure,
-            };
-            let error = failure.to_string();
-            log.write(LogStream::Host, format!("no list of models: {error}"));
-            failures += 1;
-            // After the first success, even a refused key counts only after several failures,
-            // because a proxy may refuse requests while the API behind it restarts.
-            let is_lost = on_started.is_none() && failures >= MAX_FAILURES;
-            match failure {
-                HostedApiError::Misconfigured(_) if on_started.is_some() || is_lost => {
-                    return ExitReason::CannotRun { error };
+                Err(failure) => {
+                    log.write(LogStream::Host, format!("no list of models: {failure}"));
+                    failures += 1;
+
+                    let has_started = on_started.is_none();
+                    if let Some(reason) = self.exit_reason(&failure, failures, has_started) {
+                        return reason;
+                    }
+                    sleep(RETRY_INTERVAL).await;
                 }
-                // A later start may succeed, for example once the clock is set or a captive portal
-                // is passed.
-                HostedApiError::Client(HttpClientError::Certificate(_)) if on_started.is_some() => {
-                    return ExitReason::NotStarted { error };
-                }
-                _ if is_lost => {
-                    // The scheme of the URL serves as the name of the port.
-                    let port = self.url.split(':').next().unwrap_or_default().to_owned();
-                    return ExitReason::Unhealthy { port, error };
-                }
-                HostedApiError::Misconfigured(_)
-                | HostedApiError::Client(_)
-                | HostedApiError::Status(_)
-                | HostedApiError::TimedOut => sleep(RETRY_INTERVAL).await,
             }
+        }
+    }
+
+    /// Decides whether `failure`, the last of `failures` in a row, ends the instance. Returns
+    /// `None` if the request should be repeated.
+    fn exit_reason(
+        &self,
+        failure: &HostedApiError,
+        failures: u32,
+        has_started: bool,
+    ) -> Option<ExitReason> {
+        let error = failure.to_string();
+        // After the first success, even a refused key counts only after several failures, because a
+        // proxy may refuse requests while the API behind it restarts.
+        let is_lost = has_started && failures >= MAX_FAILURES;
+
+        match failure {
+            HostedApiError::Misconfigured(_) if !has_started || is_lost => {
+                Some(ExitReason::CannotRun { error })
+            }
+            // A later start may succeed, for example once the clock is set or a captive portal is
+            // passed.
+            HostedApiError::Client(HttpClientError::Certificate(_)) if !has_started => {
+                Some(ExitReason::NotStarted { error })
+            }
+            _ if is_lost => {
+                // The scheme of the URL serves as the name of the port.
+                let port = self.url.split(':').next().unwrap_or_default().to_owned();
+                Some(ExitReason::Unhealthy { port, error })
+            }
+            HostedApiError::Misconfigured(_)
+            | HostedApiError::Client(_)
+            | HostedApiError::Status(_)
+            | HostedApiError::TimedOut => None,
         }
     }
 
@@ -168,10 +192,15 @@ impl HostedApi {
     async fn fetch_models(&self) -> Result<Bytes, HostedApiError> {
         let url = format!("{}/models", self.url);
         let request = http_client::get(&url, self.key_header().await?, MAX_LIST_LEN);
-        let response = timeout(LIST_TIMEOUT, request).await;
-        let (status, list) = response.map_err(|_elapsed| HostedApiError::TimedOut)??;
-        let fields = serde_json::from_slice::<BTreeMap<String, IgnoredAny>>(&list);
-        let is_list = fields.is_ok_and(|fields| fields.contains_key("data"));
+        let Ok(response) = timeout(LIST_TIMEOUT, request).await else {
+            return Err(HostedApiError::TimedOut);
+        };
+        let (status, list) = response?;
+
+        // A wrong address may also respond with 200, so the body has to look like a list.
+        let is_list = serde_json::from_slice::<BTreeMap<String, IgnoredAny>>(&list)
+            .is_ok_and(|fields| fields.contains_key("data"));
+
         match status.as_u16() {
             200 if is_list => Ok(list),
             // The API is up, but the key has hit its rate limit. The previous list stays valid.
@@ -196,40 +225,36 @@ impl HostedApi {
         }
     }
 
-    /// Sends the request of a client, and passes the response on as it arrives. A client that leaves
-    /// cancels the request, so the API stops its work.
+    /// Sends the request of a client, and passes the response on as it arrives. A client that
+    /// leaves cancels the request, so the API stops its work.
     pub(crate) async fn serve(&self, client: DuplexStream) {
         let service = service_fn(|request| self.forward(request));
         let connection =
             http1::Builder::new().keep_alive(false).serve_connection(TokioIo::new(client), service);
+
         if let Err(error) = connection.await {
             tracing::debug!(url = %self.url, ?error, "request to a hosted API got no response");
         }
     }
 
+    /// Sends a client's request to the API, with the agent's key in place of the client's
+    /// credentials.
     async fn forward(&self, request: Request<Incoming>) -> Result<Response<Body>, HostedApiError> {
         let (head, body) = request.into_parts();
         let Some(url) = permitted_url(&self.url, &head.uri) else {
             let message = "the key of a hosted API is sent only to the paths that run a model";
             return Ok(error_response(StatusCode::NOT_FOUND, "unknown_path", message));
         };
+
         let mut headers = self.key_header().await?;
-        for (name, value) in &head.headers {
-            let is_dropped = PRIVATE_HEADERS.contains(name)
-                || OVERRIDE_HEADERS.contains(&name.as_str())
-                || name.as_str().starts_with("x-forwarded-");
-            if !is_dropped {
-                headers.append(name, value.clone());
-            }
-        }
-        let is_form = |kind: &HeaderValue| kind.as_bytes().starts_with(b"multipart/form-data;");
-        let form_type = head.headers.get(CONTENT_TYPE).filter(|kind| is_form(kind));
-        headers.insert(CONTENT_TYPE, form_type.cloned().unwrap_or(JSON));
+        copy_client_headers(&head.headers, &mut headers);
+
         let result = http_client::send(Method::POST, url.as_str(), headers, Body::wrap(body)).await;
         if let Err(HttpClientError::Certificate(error)) = &result {
             let message = format!("{}: {error}", self.url);
             return Ok(error_response(StatusCode::BAD_GATEWAY, "certificate_refused", &message));
         }
+
         let mut response = result?;
         if response.status() == StatusCode::UNAUTHORIZED {
             // Replaces the response, because the API may have quoted the key in it.
@@ -239,35 +264,60 @@ impl HostedApi {
                 &self.key_refusal_text(),
             ));
         }
+
         if response.status() == StatusCode::TOO_MANY_REQUESTS {
             // Without `Retry-After`, the client's node would retry several times a second, and the
             // API counts each attempt against the limit.
             response.headers_mut().entry(RETRY_AFTER).or_insert(HeaderValue::from_static("1"));
         }
+
         // The API may have responded with HTTP/2, but the connection to the client uses HTTP/1.1.
         *response.version_mut() = Version::HTTP_11;
         Ok(response)
     }
 
-    /// Returns the header with the key; empty for an API that demands none.
+    /// Returns the `Authorization` header with the key, or no header if the API needs no key.
     async fn key_header(&self) -> Result<HeaderMap, HostedApiError> {
-        let keys = self.node.secrets(self.key.clone()).await;
+        let keys =
+            self.node.secrets(self.key.clone()).await.map_err(HostedApiError::Misconfigured)?;
+
         let mut headers = HeaderMap::new();
-        for (name, key) in keys.map_err(HostedApiError::Misconfigured)? {
-            let Ok(mut value) = HeaderValue::try_from(format!("Bearer {}", key.reveal().trim()))
-            else {
+        for (name, key) in keys {
+            let bearer = format!("Bearer {}", key.reveal().trim());
+            let Ok(mut value) = HeaderValue::try_from(bearer) else {
                 let error = format!("the key has several lines: change the secret {name}");
                 return Err(HostedApiError::Misconfigured(error));
             };
+
             value.set_sensitive(true);
             headers.insert(AUTHORIZATION, value);
         }
+
         Ok(headers)
     }
 }
 
+/// Adds the headers of a client that the API may see to `headers`. The content type becomes JSON,
+/// unless the client uploads a form.
+fn copy_client_headers(client_headers: &HeaderMap, headers: &mut HeaderMap) {
+    for (name, value) in client_headers {
+        let is_dropped = PRIVATE_HEADERS.contains(name)
+            || OVERRIDE_HEADERS.contains(&name.as_str())
+            || name.as_str().starts_with("x-forwarded-");
+        if !is_dropped {
+            headers.append(name, value.clone());
+        }
+    }
+
+    let content_type = match client_headers.get(CONTENT_TYPE) {
+        Some(kind) if kind.as_bytes().starts_with(b"multipart/form-data;") => kind.clone(),
+        _ => JSON,
+    };
+    headers.insert(CONTENT_TYPE, content_type);
+}
+
 /// Returns the URL of a client's request at the API `address`. Returns `None` unless the path runs
-/// a model, since the key also opens the account.
+/// a model, because the key also gives access to the owner's account.
 fn permitted_url(address: &str, target: &Uri) -> Option<Url> {
     let path = INFERENCE_PATHS.into_iter().find(|path| *path == target.path())?;
     let mut url = Url::parse(&format!("{address}{}", path.strip_prefix("/v1")?)).ok()?;

@@ -1,4 +1,8 @@
 //! An instance of an agent: its mailbox slots, its counters, and its termination.
+//!
+//! An instance is one run of an agent. `Instance` is shared between the host, which delivers calls
+//! and orders stops, and the task that runs the program or the containers. It is the same for all
+//! runtimes. A *project* is an agent that consists of several containers; users call it a stack.
 
 use std::{
     sync::{
@@ -50,8 +54,11 @@ pub(crate) struct Instance {
     /// `true` while a project waits for a data folder.
     pub(crate) needs_data_folder: AtomicBool,
     workload: Mutex<Option<Workload>>,
+    /// Set once the instance rejects calls.
     stopping: AtomicBool,
+    /// Set if the containers are to keep running after the end of the instance.
     detaching: AtomicBool,
+    /// Orders to the task that runs the instance.
     orders: mpsc::Sender<TerminateOrder>,
     /// Number of messages in the mailbox or in progress.
     pending_count: AtomicU32,
@@ -63,6 +70,7 @@ pub(crate) struct Instance {
 const ORDER_CAPACITY: usize = 8;
 
 impl Instance {
+    /// Creates an instance, and the receiver on which its runtime gets the orders to terminate.
     pub(crate) fn new(
         spec: &AgentSpec,
         epoch: Epoch,
@@ -91,19 +99,22 @@ impl Instance {
             pending_count: AtomicU32::new(0),
             ended: watch::Sender::new(false),
         };
+
         (Arc::new(instance), order_receiver)
     }
 
     /// Returns the identity under which the agent calls its node.
     pub(crate) fn identity(&self) -> AgentIdentity {
-        let name = self.name.clone();
-        let capabilities = Arc::clone(&self.capabilities);
-        AgentIdentity { name, epoch: self.epoch, capabilities }
+        AgentIdentity {
+            name: self.name.clone(),
+            epoch: self.epoch,
+            capabilities: Arc::clone(&self.capabilities),
+        }
     }
 
-    /// Sets the ports of the program, once.
+    /// Sets the ports of the program. Only the first call has an effect.
     pub(crate) fn set_ports(&self, ports: Vec<AssignedPort>) {
-        let _set_before = self.ports.set(ports);
+        let _ = self.ports.set(ports);
     }
 
     /// Returns the ports of the program; empty before its start.
@@ -111,9 +122,9 @@ impl Instance {
         self.ports.get().map_or(&[], Vec::as_slice)
     }
 
-    /// Sets the containers of the project, once.
+    /// Sets the containers of the project. Only the first call has an effect.
     pub(crate) fn set_project(&self, containers: Arc<dyn ContainerGroup>) {
-        let _set_before = self.project.set(containers);
+        let _ = self.project.set(containers);
     }
 
     /// Returns the containers of the project; `None` before they exist, and for other agents.
@@ -151,12 +162,15 @@ impl Instance {
     /// Requests a graceful stop, and rejects calls from then on.
     pub(crate) fn stop(&self, grace: Duration) {
         self.refuse_calls();
-        let _already_ordered = self.orders.try_send(TerminateOrder::Stop(grace));
+        // If the queue is full or closed, the instance is already ending.
+        let _ = self.orders.try_send(TerminateOrder::Stop(grace));
     }
 
-    /// Lets the containers of a stack outlast the stop that follows, unless one has begun.
+    /// Lets the containers of a stack keep running through the next stop. Has no effect if a stop
+    /// has already begun.
     pub(crate) fn detach(&self) {
-        self.detaching.fetch_or(self.outlives_node && !self.is_stopping(), Ordering::AcqRel);
+        let may_detach = self.outlives_node && !self.is_stopping();
+        self.detaching.fetch_or(may_detach, Ordering::AcqRel);
     }
 
     /// Returns `true` if the containers outlast this instance.
@@ -167,7 +181,8 @@ impl Instance {
     /// Kills the instance, and rejects calls from then on.
     pub(crate) fn kill(&self, reason: ExitReason) {
         self.refuse_calls();
-        let _already_ordered = self.orders.try_send(TerminateOrder::Kill(reason));
+        // If the queue is full or closed, the instance is already ending.
+        let _ = self.orders.try_send(TerminateOrder::Kill(reason));
     }
 
     /// Marks the instance as ended; pending calls get no response.
@@ -193,7 +208,7 @@ impl Instance {
     pub(crate) async fn ended(&self) {
         let mut ended = self.ended.subscribe();
         // Cannot fail: the sender lives as long as `self`.
-        let _ended = ended.wait_for(|ended| *ended).await;
+        let _ = ended.wait_for(|ended| *ended).await;
     }
 
     pub(crate) fn is_stopping(&self) -> bool {
@@ -203,20 +218,26 @@ impl Instance {
     /// Reserves a slot in the mailbox; `None` if the mailbox is full.
     pub(crate) fn reserve_slot(self: &Arc<Self>) -> Option<MailboxSlot> {
         let occupied_slots = self.pending_count.fetch_add(1, Ordering::AcqRel);
-        // If the mailbox is full, dropping the slot undoes the increment.
-        let slot = MailboxSlot(Arc::clone(self));
-        (occupied_slots < self.limits.mailbox).then_some(slot)
+        let slot = MailboxSlot { instance: Arc::clone(self) };
+        if occupied_slots >= self.limits.mailbox {
+            // Dropping the slot undoes the increment.
+            return None;
+        }
+
+        Some(slot)
     }
 }
 
 /// Slot in the mailbox of an instance; released on drop.
 #[derive(Debug)]
-pub(crate) struct MailboxSlot(Arc<Instance>);
+pub(crate) struct MailboxSlot {
+    instance: Arc<Instance>,
+}
 
 impl Drop for MailboxSlot {
     fn drop(&mut self) {
-        let previous_count = self.0.pending_count.fetch_sub(1, Ordering::AcqRel);
-        if let Some(handoff) = self.0.handoff.as_ref().filter(|_| previous_count == 1) {
+        let was_last = self.instance.pending_count.fetch_sub(1, Ordering::AcqRel) == 1;
+        if was_last && let Some(handoff) = &self.instance.handoff {
             handoff.idle.notify_waiters();
         }
     }

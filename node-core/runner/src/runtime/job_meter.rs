@@ -1,4 +1,7 @@
 //! CPU time and memory of jobs, summed by name.
+//!
+//! A job is one run of a command, in a process group of its own. The system reports the total CPU
+//! time of a group, so the meter remembers how much of it earlier measurements have reported.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -17,10 +20,23 @@ pub(crate) struct JobMeter(Mutex<JobUsage>);
 
 #[derive(Debug, Default)]
 struct JobUsage {
-    /// Running jobs by process group, each with its name and the CPU time that is already counted.
-    running: BTreeMap<i32, (Name, Duration)>,
+    /// Running jobs by process group.
+    running: BTreeMap<i32, RunningJob>,
     /// Usage since the previous measurement.
     pending: BTreeMap<Name, JobMeasure>,
+}
+
+#[derive(Debug)]
+struct RunningJob {
+    name: Name,
+    /// CPU time that has already been added to a measurement.
+    counted_cpu: Duration,
+}
+
+impl RunningJob {
+    fn new(name: Name) -> Self {
+        Self { name, counted_cpu: Duration::ZERO }
+    }
 }
 
 /// Job that is measured until this value is dropped.
@@ -33,18 +49,25 @@ pub(crate) struct MeteredJob<'a> {
 impl JobMeter {
     /// Starts measuring the process group `group`.
     pub(crate) fn watch(&self, group: i32, name: Name) -> MeteredJob<'_> {
-        self.0.lock().running.insert(group, (name, Duration::ZERO));
+        self.0.lock().running.insert(group, RunningJob::new(name));
         MeteredJob { meter: self, group }
     }
 
     /// Returns the usage since the previous call. Blocks to read the process table while jobs run.
     pub(crate) fn measure(&self) -> BTreeMap<Name, JobMeasure> {
+        // The lock is not held while the process table is read, which takes time.
         let groups: BTreeSet<i32> = self.0.lock().running.keys().copied().collect();
-        let usages = if groups.is_empty() { None } else { usage::group_usage(&groups).ok() };
+        let usages = if groups.is_empty() {
+            BTreeMap::new()
+        } else {
+            usage::group_usage(&groups).unwrap_or_default()
+        };
+
         let mut jobs = self.0.lock();
-        for (group, usage) in usages.into_iter().flatten() {
+        for (group, usage) in usages {
             jobs.count(group, usage.cpu, Some(usage.kib));
         }
+
         std::mem::take(&mut jobs.pending)
     }
 }
@@ -52,11 +75,12 @@ impl JobMeter {
 impl JobUsage {
     /// Adds the part of a group's `total_cpu` that is not counted yet, and the group's memory.
     fn count(&mut self, group: i32, total_cpu: Option<Duration>, kib: Option<u64>) {
-        let Some((name, counted)) = self.running.get_mut(&group) else { return };
-        let measure = self.pending.entry(name.clone()).or_default();
+        let Some(job) = self.running.get_mut(&group) else { return };
+        let measure = self.pending.entry(job.name.clone()).or_default();
+
         if let Some(total) = total_cpu {
-            *measure.cpu.get_or_insert_default() += total.saturating_sub(*counted);
-            *counted = total.max(*counted);
+            *measure.cpu.get_or_insert_default() += total.saturating_sub(job.counted_cpu);
+            job.counted_cpu = total.max(job.counted_cpu);
         }
         if let Some(kib) = kib {
             *measure.memory_kib.get_or_insert_default() += kib;
@@ -99,7 +123,7 @@ mod tests {
     fn jobs_of_one_name_add_up_and_cpu_time_counts_once() {
         let name: Name = "film".parse().unwrap();
         let mut jobs = JobUsage::default();
-        jobs.running.extend([1, 2].map(|group| (group, (name.clone(), Duration::ZERO))));
+        jobs.running.extend([1, 2].map(|group| (group, RunningJob::new(name.clone()))));
         let seconds = |count: u64| Some(Duration::from_secs(count));
 
         jobs.count(1, seconds(2), Some(100));

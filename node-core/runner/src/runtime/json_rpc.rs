@@ -1,4 +1,9 @@
 //! JSON-RPC 2.0 messages, encoded as lines.
+//!
+//! The host talks to a program over its standard input and output, with one message on each line.
+//! Programs are written in any language and also print ordinary text, so parsing is lenient: a line
+//! that is not a message goes to the agent's log. A request is encoded in two steps, `begin` and
+//! `finish`, because it gets its id only when it leaves the mailbox.
 
 use std::{borrow::Cow, fmt, str::FromStr};
 
@@ -40,7 +45,7 @@ pub(crate) enum ProgramMessage {
     Request { id: String, method: String, params: Bytes },
     /// Request that cannot be parsed, and the reason.
     Unreadable { id: String, reason: String },
-    /// The guard could not execute the program.
+    /// The process guard, which starts the program, could not execute it.
     NotStarted(String),
     /// Other notification, with the parameters as JSON text, empty if absent.
     Notification { method: String, params: Bytes },
@@ -78,6 +83,7 @@ enum MessageMember {
 }
 
 impl<'a> MessageMembers<'a> {
+    /// Fills in the members from `text`. After an error, the members read so far remain set.
     fn read(&mut self, text: &'a str) -> serde_json::Result<()> {
         serde_json::Deserializer::from_str(text).deserialize_map(self)
     }
@@ -85,19 +91,24 @@ impl<'a> MessageMembers<'a> {
     /// Distinguishes responses from other objects, such as structured log lines. `jsonrpc` and `id`
     /// suffice, because some languages omit a `result` that is null.
     fn is_answer(&self) -> bool {
-        self.id.is_some() && self.jsonrpc.or(self.result).or(self.error).is_some()
+        let has_rpc_member =
+            self.jsonrpc.is_some() || self.result.is_some() || self.error.is_some();
+        self.id.is_some() && has_rpc_member
     }
 
+    /// Returns the outcome of the call that this response belongs to.
     fn result(&self, has_valid_id: bool) -> Result<Bytes, LocalCallError> {
         if let Some(error) = non_null(self.error) {
             return Err(parse_error(error));
         }
+
         if !has_valid_id {
             let id = self.id.map_or("null", RawValue::get);
             return Err(unusable_response(format!(
                 "the answer has the id {id}, which is no call's"
             )));
         }
+
         Ok(self.result.map_or(Bytes::from_static(b"null"), bytes))
     }
 }
@@ -125,6 +136,7 @@ impl<'de> Visitor<'de> for &mut MessageMembers<'de> {
                 MessageMember::Other => {}
             }
         }
+
         Ok(())
     }
 }
@@ -147,45 +159,64 @@ pub(crate) fn parse(line: &OutputLine) -> ProgramMessage {
     if !text.starts_with('{') {
         return ProgramMessage::Log(text.to_owned());
     }
+
     let mut members = MessageMembers::default();
-    let parse_failure = match members.read(text) {
-        _ if line.is_truncated() => Some(format!("it has {} bytes", line.length)),
-        result => result.err().map(|error| error.to_string()),
-    };
-    // If parsing stopped early, the id may still be found at the end of the line.
-    let tail = if line.is_truncated() { &line.end } else { &line.bytes };
-    let tail = parse_failure.is_some().then(|| decode(tail));
-    let trailing_id = tail.as_deref().and_then(last_id);
-    let id = non_null(members.id.or(trailing_id));
-    match (non_null(members.method), id, parse_failure) {
-        (Some(_), Some(id), Some(reason)) => {
-            ProgramMessage::Unreadable { id: id.get().to_owned(), reason }
-        }
-        // A malformed response to `initialize` is only logged, so that the program does not count
-        // as started.
-        (None, Some(id), Some(_)) if !line.is_truncated() && number(id) == Some(INITIALIZE) => {
-            ProgramMessage::Log(text.to_owned())
-        }
-        (None, Some(id), Some(reason)) => {
-            let error = if line.is_truncated() {
-                LocalCallError::TooBig { size: line.length, max: LocalCall::MAX_SIZE }
-            } else {
-                unusable_response(format!("the answer is no JSON: {reason}"))
-            };
-            ProgramMessage::Answer { id: number(id), result: Err(error) }
-        }
-        (Some(method), Some(id), None) => ProgramMessage::Request {
+    let outcome = members.read(text);
+    if line.is_truncated() {
+        return broken_message(line, text, &members, format!("it has {} bytes", line.length));
+    }
+    if let Err(error) = outcome {
+        return broken_message(line, text, &members, error.to_string());
+    }
+
+    match (non_null(members.method), non_null(members.id)) {
+        (Some(method), Some(id)) => ProgramMessage::Request {
             id: id.get().to_owned(),
             method: string(method),
             params: members.params.map(bytes).unwrap_or_default(),
         },
-        (Some(method), None, None) => notification(&string(method), members.params),
-        (None, id, None) if members.is_answer() => {
-            let number = id.and_then(number);
-            ProgramMessage::Answer { id: number, result: members.result(number.is_some()) }
+        (Some(method), None) => notification(&string(method), members.params),
+        (None, id) if members.is_answer() => {
+            let call_id: Option<u64> = id.and_then(number);
+            ProgramMessage::Answer { id: call_id, result: members.result(call_id.is_some()) }
         }
-        (None, _, None) | (_, None, Some(_)) => ProgramMessage::Log(text.to_owned()),
+        (None, _) => ProgramMessage::Log(text.to_owned()),
     }
+}
+
+/// Interprets a line that is truncated or is not valid JSON, from the `members` that could be read.
+///
+/// If the line has an id, the side that waits for it gets an error instead of a timeout.
+fn broken_message(
+    line: &OutputLine,
+    text: &str,
+    members: &MessageMembers<'_>,
+    reason: String,
+) -> ProgramMessage {
+    // Parsing stopped early, but the id may still be found at the end of the line.
+    let tail = if line.is_truncated() { decode(&line.end) } else { decode(&line.bytes) };
+    let Some(id) = non_null(members.id.or(last_id(&tail))) else {
+        return ProgramMessage::Log(text.to_owned());
+    };
+
+    if non_null(members.method).is_some() {
+        return ProgramMessage::Unreadable { id: id.get().to_owned(), reason };
+    }
+
+    let call_id: Option<u64> = number(id);
+    if line.is_truncated() {
+        let error = LocalCallError::TooBig { size: line.length, max: LocalCall::MAX_SIZE };
+        return ProgramMessage::Answer { id: call_id, result: Err(error) };
+    }
+
+    // A malformed response to `initialize` is only logged, so that the program does not count as
+    // started.
+    if call_id == Some(INITIALIZE) {
+        return ProgramMessage::Log(text.to_owned());
+    }
+
+    let error = unusable_response(format!("the answer is no JSON: {reason}"));
+    ProgramMessage::Answer { id: call_id, result: Err(error) }
 }
 
 /// Decodes a line; bytes that are invalid in UTF-8 count as Latin-1.
@@ -193,6 +224,7 @@ fn decode(line: &[u8]) -> Cow<'_, str> {
     if let Ok(text) = str::from_utf8(line) {
         return text.into();
     }
+
     let mut text = String::with_capacity(line.len() * 2);
     for chunk in line.utf8_chunks() {
         text.push_str(chunk.valid());
@@ -218,9 +250,11 @@ fn string(value: &RawValue) -> String {
 /// Parses an integer, also if written as a float or as text.
 fn number<T: FromStr>(value: &RawValue) -> Option<T> {
     let text = value.get().trim_matches('"');
-    let integer_part =
-        text.split_once('.').filter(|(_, zeros)| zeros.bytes().all(|digit| digit == b'0'));
-    integer_part.map_or(text, |(integer_part, _)| integer_part).parse().ok()
+    let digits = match text.split_once('.') {
+        Some((integer, fraction)) if fraction.bytes().all(|digit| digit == b'0') => integer,
+        _ => text,
+    };
+    digits.parse().ok()
 }
 
 /// Returns the id at the very end of a message whose earlier part cannot be parsed.
@@ -232,7 +266,9 @@ fn last_id(text: &str) -> Option<&RawValue> {
 /// Parses the error of an agent, in any form.
 fn parse_error(error: &RawValue) -> LocalCallError {
     let mut members = MessageMembers::default();
-    let _no_object = members.read(error.get());
+    // An error that is not an object has no members, and becomes the message as a whole.
+    let _ = members.read(error.get());
+
     LocalCallError::Agent {
         code: members.code.and_then(number).unwrap_or(NodeApiError::FAILED),
         message: string(non_null(members.message).unwrap_or(error)),
@@ -245,24 +281,28 @@ fn unusable_response(reason: String) -> LocalCallError {
     LocalCallError::agent(LocalCallError::INTERNAL_ERROR, reason)
 }
 
+/// Interprets a notification. The host itself understands `log` and the process guard's report.
 fn notification(method: &str, params: Option<&RawValue>) -> ProgramMessage {
     let text = params.map_or("null", RawValue::get);
-    let known_message = match method {
-        "log" => serde_json::from_str(text)
-            .ok()
-            .map(|LogParams { message }| ProgramMessage::Log(message)),
-        NOT_STARTED => serde_json::from_str(text)
-            .ok()
-            .map(|NotStartedParams { error }| ProgramMessage::NotStarted(error)),
-        _ => None,
-    };
-    known_message.unwrap_or_else(|| ProgramMessage::Notification {
+
+    if method == "log"
+        && let Ok(LogParams { message }) = serde_json::from_str(text)
+    {
+        return ProgramMessage::Log(message);
+    }
+    if method == NOT_STARTED
+        && let Ok(NotStartedParams { error }) = serde_json::from_str(text)
+    {
+        return ProgramMessage::NotStarted(error);
+    }
+
+    ProgramMessage::Notification {
         method: method.to_owned(),
         params: params.map(bytes).unwrap_or_default(),
-    })
+    }
 }
 
-/// Returns the reason if `line` is the guard's report of a program that could not be executed.
+/// Returns the reason if `line` is the process guard's report that it could not execute a program.
 pub(crate) fn start_error(line: &str) -> Option<String> {
     match parse(&OutputLine::new(line.as_bytes())) {
         ProgramMessage::NotStarted(error) => Some(error),
@@ -274,7 +314,7 @@ pub(crate) fn start_error(line: &str) -> Option<String> {
     }
 }
 
-/// Terminates a notification.
+/// Completes a message from `begin` as a notification, which has no id.
 pub(crate) fn finish_notice(mut line: Vec<u8>) -> Vec<u8> {
     line.extend(b"}\n");
     line
@@ -303,13 +343,16 @@ pub(crate) fn begin(method: &str, params: &[u8]) -> Vec<u8> {
     let mut line = Vec::with_capacity(params.len() + method.len() + 64);
     line.extend(br#"{"jsonrpc":"2.0","method":"#);
     line.extend(json!(method).to_string().bytes());
+
     if !params.is_empty() {
         line.extend(br#","params":"#);
         // Line breaks occur in JSON only between tokens, where a space is equivalent.
-        let replace_line_break =
-            |byte: &u8| if matches!(byte, b'\n' | b'\r') { b' ' } else { *byte };
-        line.extend(params.iter().map(replace_line_break));
+        line.extend(params.iter().map(|&byte| match byte {
+            b'\n' | b'\r' => b' ',
+            other => other,
+        }));
     }
+
     line
 }
 
@@ -321,6 +364,7 @@ pub(crate) fn finish(mut line: Vec<u8>, id: u64) -> Vec<u8> {
     line
 }
 
+/// Encodes the first request to a program, which tells the program who and where it is.
 pub(crate) fn initialize(name: &str, epoch: Epoch, token: Option<u64>, node: &str) -> Vec<u8> {
     let epoch = epoch.0.to_string();
     let params = match token {
@@ -329,9 +373,11 @@ pub(crate) fn initialize(name: &str, epoch: Epoch, token: Option<u64>, node: &st
             json!({ "name": name, "epoch": epoch, "node": node, "token": token.to_string() })
         }
     };
+
     finish(begin("initialize", params.to_string().as_bytes()), INITIALIZE)
 }
 
+/// Encodes the notification that asks a program to exit.
 pub(crate) fn shutdown() -> Vec<u8> {
     finish_notice(begin("shutdown", b""))
 }
@@ -350,6 +396,7 @@ pub(crate) fn answer(id: &str, response: NodeApiResult) -> Vec<u8> {
             ("error", error)
         }
     };
+
     let mut line = format!(r#"{{"jsonrpc":"2.0","{kind}":"#).into_bytes();
     line.extend(body);
     line.extend(format!(r#","id":{id}}}"#).into_bytes());

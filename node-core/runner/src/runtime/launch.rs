@@ -1,10 +1,13 @@
 //! Dispatch of an instance to its runtime.
+//!
+//! The host calls `start_programs` once, and then `run_process` or `follow_endpoint` for each
+//! instance that is not built in. The containers of a stack can outlive their instance (H5): the
+//! instance then *detaches* from them, and the next instance may *attach* to them.
 
 use std::{fs, sync::Arc};
 
 use covey_os::task::TaskSet;
 use covey_types::agent::{DataStart, ExitReason, Runtime};
-use futures::future::OptionFuture;
 use tokio::sync::{mpsc, watch};
 
 use super::{
@@ -21,27 +24,32 @@ use super::{
 };
 use crate::{config::HostConfig, container_network::ContainerNetworks, log::InstanceLog};
 
-/// Cleans up after earlier processes of this node, and starts the state that programs and containers
-/// share.
+/// Cleans up after earlier processes of this node, and starts the state that programs and
+/// containers share.
 pub(crate) fn start_programs(
     config: HostConfig,
     container_networks: watch::Sender<ContainerNetworks>,
     tasks: &TaskSet,
 ) -> RuntimeResources {
-    // The shell takes seconds, for which a running node must not block.
+    // Asking the login shell takes seconds, so it is done now, before it could block a running
+    // node.
     #[cfg(target_os = "macos")]
     crate::login_shell::search_path();
-    // The port of the last run may belong to another user by now, who must get no token.
-    let _missing = fs::remove_file(HostConfig::address_file(&config.home));
+
+    // The port of the last run may belong to another user by now, who must not be sent a token.
+    // The file is missing at the first start.
+    let _ = fs::remove_file(HostConfig::address_file(&config.home));
+
     #[cfg(target_os = "linux")]
     crate::process_guard::daemons::kill_orphans_below(&config.data_dir);
     tree::resume_below(&config.data_dir);
 
     let stacks = Arc::new(StackTable::load(&config.home.join("running")));
     tasks.spawn_critical("leases of stacks", stacks.feed_watchdog(config.guard.clone()));
+
     let ended = Arc::new(EndedInstances::new(stacks));
-    let proxy = ProxyContainer::new(config.node, config.guard.clone(), Arc::clone(&ended));
-    let proxy = proxy.map(|proxy| -> Box<dyn ProxySource> { Box::new(proxy) });
+    let proxy = ProxyContainer::new(config.node, config.guard.clone(), Arc::clone(&ended))
+        .map(|proxy| -> Box<dyn ProxySource> { Box::new(proxy) });
     let programs = RuntimeResources::start(
         config,
         Arc::clone(&ended),
@@ -50,13 +58,14 @@ pub(crate) fn start_programs(
         container_networks,
         tasks,
     );
+
     tasks.spawn(cleanup::run(ended, programs.node, programs.leftovers.clone()));
     files::sweep(&programs.work_dir, &programs.leftovers);
     programs
 }
 
-/// Runs a program or containers until their end, between the preparation of their data folder and its
-/// last snapshot. Calls `started` once they accept calls or connections.
+/// Runs a program or containers until their end, between the preparation of their data folder and
+/// its last snapshot. Calls `started` once they accept calls or connections.
 ///
 /// Returns the exit reason, and `true` if a message was in progress.
 pub(crate) async fn run_process(
@@ -66,14 +75,19 @@ pub(crate) async fn run_process(
     orders: &mut mpsc::Receiver<TerminateOrder>,
     started: impl FnMut() + Send,
 ) -> (ExitReason, bool) {
-    let (programs, instance) = (&host.programs, context.instance);
+    let programs = &host.programs;
+    let instance = context.instance;
+    // This is asked anew at each step, because containers start and stop in between.
     let has_containers = || programs.stacks.get(&instance.name).is_some();
-    let lock = (instance.outlives_node || has_containers())
-        .then(|| programs.stacks.lock_of(&instance.name).lock_owned());
-    let _lock = OptionFuture::from(lock).await;
 
-    let attachment = match Box::pin(prepare(host, agent, context, orders)).await {
-        Ok(start) => agent.folder.as_ref().zip(start),
+    let _stack_lock = if instance.outlives_node || has_containers() {
+        Some(programs.stacks.lock_of(&instance.name).lock_owned().await)
+    } else {
+        None
+    };
+
+    let attached_start = match Box::pin(prepare(host, agent, context, orders)).await {
+        Ok(start) => start,
         Err(reason) => {
             stop_unless_detaching(host, context).await;
             return (reason, false);
@@ -83,18 +97,22 @@ pub(crate) async fn run_process(
     let (reason, was_handling) = match &context.spec.runtime {
         Runtime::Project(services) => {
             let begin_trial = Box::pin(async move {
-                let Some((folder, start)) = attachment else { return Ok(()) };
-                folder.begin_trial(host, instance, start).await
+                match (&agent.folder, attached_start) {
+                    (Some(folder), Some(start)) => folder.begin_trial(host, instance, start).await,
+                    _ => Ok(()),
+                }
             });
-            let run =
-                project::run_to_end(programs, context, services, orders, started, begin_trial);
-            (run.await, false)
+            let reason =
+                project::run_to_end(programs, context, services, orders, started, begin_trial)
+                    .await;
+            (reason, false)
         }
         Runtime::Program(_) | Runtime::Builtin { .. } | Runtime::Endpoint { .. } => {
             run::run_to_end(programs, context, agent.mcp.as_ref(), orders, started).await
         }
     };
 
+    // H5: the data folder stays open for as long as containers may write to it.
     if has_containers() {
         if let Some(folder) = &agent.folder {
             folder.detach(host, instance).await;
@@ -112,35 +130,44 @@ pub(crate) async fn run_process(
     {
         folder.close(host, instance, &reason).await;
     }
+
     (reason, was_handling)
 }
 
-/// Prepares the data folder, after the stop of any containers that the instance cannot take over.
-/// Returns the start of a folder that has stayed open under its containers.
+/// Stops any containers that the instance cannot take over, and prepares the data folder.
+///
+/// Returns the folder's `DataStart` only if the instance attaches to running containers, under
+/// which the folder has stayed open.
 async fn prepare(
     host: &HostInner,
     agent: &RunningAgent,
     context: RunContext<'_>,
     orders: &mut mpsc::Receiver<TerminateOrder>,
 ) -> Result<Option<DataStart>, ExitReason> {
-    let (stacks, name) = (&host.programs.stacks, &context.spec.name);
-    let attaches = stacks.get(name).is_some_and(|it| project::can_attach(&it, context.spec))
+    let stacks = &host.programs.stacks;
+    let name = &context.spec.name;
+
+    let attaches = stacks.get(name).is_some_and(|stack| project::can_attach(&stack, context.spec))
         && !stacks.has_ended(name).await;
     if !attaches {
         detached::stop(host, name).await?;
     }
 
-    match &agent.folder {
-        Some(folder) if attaches => folder.attach(host, context, orders).await.map(Some),
-        Some(folder) => folder.prepare(host, context, orders).await.map(|()| None),
-        None => Ok(None),
+    let Some(folder) = &agent.folder else { return Ok(None) };
+    if attaches {
+        let start = folder.attach(host, context, orders).await?;
+        return Ok(Some(start));
     }
+
+    folder.prepare(host, context, orders).await?;
+    Ok(None)
 }
 
 /// Stops the containers that an instance has not taken over before its end.
 async fn stop_unless_detaching(host: &HostInner, context: RunContext<'_>) {
     if !context.instance.is_detaching() {
-        let _tried_again = Box::pin(detached::stop(host, &context.spec.name)).await;
+        // A stop that fails is tried again later.
+        let _ = Box::pin(detached::stop(host, &context.spec.name)).await;
     }
 }
 
@@ -160,7 +187,8 @@ pub(crate) async fn follow_endpoint(
             let Some(mcp) = &agent.mcp else {
                 return ExitReason::NotStarted { error: "it is no MCP server".to_owned() };
             };
-            // Boxed, because this future would enlarge that of every instance.
+
+            // Without the box, this large future would enlarge the future of every instance.
             Box::pin(remote.run_to_end(mcp, &agent.instance, orders, log, started)).await
         }
     }

@@ -53,8 +53,8 @@ pub(crate) enum TerminateOrder {
     Kill(ExitReason),
 }
 
-/// Returns the exit reason for an instance that `order` ends at once, because it has no process to
-/// stop.
+/// Returns the exit reason for an instance that has no process to stop, so that `order` ends it at
+/// once. `None` stands for a closed channel of orders, and counts as a stop.
 pub(crate) fn ended_by(order: Option<TerminateOrder>) -> ExitReason {
     match order {
         Some(TerminateOrder::Kill(reason)) => reason,

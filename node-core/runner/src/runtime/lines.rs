@@ -1,4 +1,7 @@
 //! Lines of bounded length from a pipe.
+//!
+//! The host reads the output of programs line by line. The bound keeps a program that never ends
+//! its line from using up the node's memory.
 
 use std::io;
 
@@ -43,12 +46,24 @@ impl OutputLine {
         self.length > self.bytes.len()
     }
 
+    /// Appends `chunk`. Of the bytes beyond `max_len`, only the last `TAIL_LEN` are kept.
     fn add(&mut self, chunk: &[u8], max_len: usize) {
         self.length += chunk.len();
-        let (head, rest) = chunk.split_at(chunk.len().min(max_len - self.bytes.len()));
+
+        let room = max_len - self.bytes.len();
+        let (head, overflow) = chunk.split_at(chunk.len().min(room));
         self.bytes.extend(head);
-        self.end.extend(rest);
+
+        self.end.extend(overflow);
         self.end.drain(..self.end.len().saturating_sub(TAIL_LEN));
+    }
+
+    /// Removes the `\r` of a line that ended in `\r\n`.
+    fn strip_carriage_return(&mut self) {
+        if !self.is_truncated() && self.bytes.last() == Some(&b'\r') {
+            self.bytes.pop();
+            self.length -= 1;
+        }
     }
 }
 
@@ -61,38 +76,42 @@ impl<R: AsyncRead + Unpin> Lines<R> {
     /// too. Text that follows a JSON object on the same line is returned as a separate line.
     pub(crate) async fn next(&mut self) -> io::Result<Option<OutputLine>> {
         if self.rest.is_empty() {
-            match self.read().await? {
-                Some(line) if !line.is_truncated() => self.rest = line.bytes.into(),
-                line => return Ok(line),
+            let Some(line) = self.read().await? else { return Ok(None) };
+            if line.is_truncated() {
+                return Ok(Some(line));
             }
+            self.rest = line.bytes.into();
         }
+
         // Yields to the runtime, so that thousands of objects on one line do not starve other
         // tasks.
         consume_budget().await;
+
         let first = self.rest.split_to(first_object_len(&self.rest));
         Ok(Some(OutputLine::new(&first)))
     }
 
+    /// Reads up to the next line break, or to the end of the input.
     async fn read(&mut self) -> io::Result<Option<OutputLine>> {
         let mut line = OutputLine::default();
-        let mut has_bytes = false;
+
         loop {
             let chunk = self.reader.fill_buf().await?;
             if chunk.is_empty() {
-                return Ok(has_bytes.then_some(line));
+                // The input has ended, possibly in the middle of a line.
+                return Ok(if line.length > 0 { Some(line) } else { None });
             }
-            has_bytes = true;
-            let end = chunk.iter().position(|byte| *byte == b'\n');
-            let length = end.unwrap_or(chunk.len());
+
+            let line_break = chunk.iter().position(|byte| *byte == b'\n');
+            let length = line_break.unwrap_or(chunk.len());
             line.add(chunk.get(..length).unwrap_or_default(), self.max_len);
-            self.reader.consume(end.map_or(length, |end| end + 1));
-            if end.is_some() {
-                if !line.is_truncated() && line.bytes.last() == Some(&b'\r') {
-                    line.bytes.pop();
-                    line.length -= 1;
-                }
+
+            if line_break.is_some() {
+                self.reader.consume(length + 1);
+                line.strip_carriage_return();
                 return Ok(Some(line));
             }
+            self.reader.consume(length);
         }
     }
 }
@@ -103,14 +122,13 @@ fn first_object_len(line: &[u8]) -> usize {
     if line.trim_ascii_start().first() != Some(&b'{') {
         return line.len();
     }
+
     let mut values = serde_json::Deserializer::from_slice(line).into_iter::<IgnoredAny>();
-    let is_complete = matches!(values.next(), Some(Ok(_)));
+    let Some(Ok(_)) = values.next() else { return line.len() };
+
     let end = values.byte_offset().min(line.len());
-    if is_complete && line.iter().skip(end).any(|byte| !byte.is_ascii_whitespace()) {
-        end
-    } else {
-        line.len()
-    }
+    let has_more_text = line.iter().skip(end).any(|byte| !byte.is_ascii_whitespace());
+    if has_more_text { end } else { line.len() }
 }
 
 #[cfg(test)]

@@ -1,4 +1,8 @@
 //! Ports of servers on loopback, and their health checks.
+//!
+//! A check connects to the port, and requests a path over HTTP if the specification names one.
+//! Programs and containers are checked in this way. For an endpoint, whose server already runs on
+//! this computer, the checks are all that the instance does.
 
 use std::{
     io,
@@ -62,10 +66,12 @@ impl LocalPort {
             on_started();
             self.until_unhealthy().await
         };
+
         let reason = tokio::select! {
             reason = monitor => reason,
             order = orders.recv() => ended_by(order),
         };
+
         log.write(LogStream::Host, format!("ended: {reason}"));
         reason
     }
@@ -82,6 +88,7 @@ impl LocalPort {
     pub(crate) async fn until_unhealthy(&self) -> ExitReason {
         let interval = self.interval();
         let mut failures = 0;
+
         loop {
             let is_late = timer::pause(interval).await > interval / 2;
             match self.check().await {
@@ -115,8 +122,8 @@ impl LocalPort {
         Duration::from_millis(self.health.every_ms)
     }
 
-    /// Connects to 127.0.0.1, or else to `::1`: a program that listens at `localhost` may take
-    /// either. An engine publishes at 127.0.0.1 alone.
+    /// Connects to `127.0.0.1`, or else to `::1`, because a program that listens at `localhost` may
+    /// bind either address. A container engine publishes only at `127.0.0.1`.
     async fn connect(&self) -> io::Result<TcpStream> {
         match TcpStream::connect((Ipv4Addr::LOCALHOST, self.number)).await {
             Err(error) if !self.is_published => {
@@ -128,22 +135,9 @@ impl LocalPort {
 
     /// Makes one check; returns the reason of a failure.
     pub(crate) async fn check(&self) -> Result<(), String> {
-        let check = async {
-            let mut stream = self.connect().await?;
-            match &self.health.path {
-                Some(path) => status(&mut stream, path).await.map(Some),
-                None if self.is_published => {
-                    let wait = PROXY_CLOSE_TIMEOUT.min(self.interval() / 2);
-                    match timeout(wait, stream.read_u8()).await {
-                        Ok(Err(_closed)) => Err(io::Error::other("nothing listens there")),
-                        Ok(Ok(_)) | Err(_) => Ok(None),
-                    }
-                }
-                None => Ok(None),
-            }
-        };
         let limit = self.health.timeout_ms.map_or(self.interval(), Duration::from_millis);
-        match timeout(limit, check).await {
+
+        match timeout(limit, self.probe()).await {
             Ok(Ok(None | Some(100..=399))) => Ok(()),
             Ok(Ok(Some(status))) => Err(format!("status {status}")),
             Ok(Err(error)) => Err(error.to_string()),
@@ -155,6 +149,24 @@ impl LocalPort {
             )),
         }
     }
+
+    /// Connects to the server. Returns the HTTP status if the check requests a path.
+    async fn probe(&self) -> io::Result<Option<u16>> {
+        let mut stream = self.connect().await?;
+        if let Some(path) = &self.health.path {
+            return status(&mut stream, path).await.map(Some);
+        }
+
+        // The engine's proxy accepts every connection, so the connection also has to stay open.
+        if self.is_published {
+            let wait = PROXY_CLOSE_TIMEOUT.min(self.interval() / 2);
+            if let Ok(Err(_closed)) = timeout(wait, stream.read_u8()).await {
+                return Err(io::Error::other("nothing listens there"));
+            }
+        }
+
+        Ok(None)
+    }
 }
 
 /// Sends a GET request, and returns the status of the response (RFC 9112, section 4).
@@ -163,18 +175,24 @@ async fn status(stream: &mut TcpStream, path: &str) -> io::Result<u16> {
         "GET {path} HTTP/1.1\r\nHost: localhost\r\nUser-Agent: covey\r\nConnection: close\r\n\r\n"
     );
     stream.write_all(request.as_bytes()).await?;
+
     let mut line = Vec::with_capacity(MAX_STATUS_LINE_LEN);
     while line.len() < MAX_STATUS_LINE_LEN && !line.contains(&b'\n') {
         if stream.read_buf(&mut line).await? == 0 {
             break;
         }
     }
+
     let text = String::from_utf8_lossy(&line);
     // Some servers omit the space and the text after the status.
-    let status = text.split_ascii_whitespace().nth(1).and_then(|status| status.parse().ok());
-    status
-        .filter(|_| text.starts_with("HTTP/"))
-        .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "the answer is not HTTP"))
+    if text.starts_with("HTTP/")
+        && let Some(second_word) = text.split_ascii_whitespace().nth(1)
+        && let Ok(status) = second_word.parse::<u16>()
+    {
+        return Ok(status);
+    }
+
+    Err(io::Error::new(io::ErrorKind::InvalidData, "the answer is not HTTP"))
 }
 
 #[cfg(test)]
@@ -183,7 +201,8 @@ mod tests {
 
     use super::*;
 
-    /// The proxy of an engine accepts connections to a port at which nothing in the container listens.
+    /// The proxy of an engine accepts connections to a port at which nothing in the container
+    /// listens.
     #[tokio::test]
     async fn published_port_is_healthy_if_its_connections_stay_open() {
         let proxy = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();

@@ -1,4 +1,10 @@
 //! Mailbox of a program: queued messages, and calls in progress.
+//!
+//! Messages wait in a queue, ordered by priority, until the program is below its concurrency limit.
+//! A call is then *begun*: it gets an id, and its line goes to the task that writes to the
+//! program's standard input. The task that reads the program's output passes each response to
+//! `answer`, which wakes the caller. Until a call is begun, it can be withdrawn and safely sent
+//! elsewhere.
 
 use std::{
     collections::{BTreeMap, BTreeSet, VecDeque},
@@ -31,6 +37,7 @@ use crate::{
 #[derive(Debug)]
 pub(crate) struct PendingAnswer {
     result: oneshot::Receiver<Result<Bytes, LocalCallError>>,
+    /// Position of the call in the queue, by which it is withdrawn.
     rank: MessageRank,
     mailbox: Mailbox,
 }
@@ -52,8 +59,9 @@ struct MailboxState {
     open: bool,
     /// Messages that the program has not begun.
     queue: MessageQueue<QueuedMessage>,
+    /// Id of the latest request that was sent to the program.
     last_id: u64,
-    /// Calls in progress.
+    /// Calls in progress by id, and thus the oldest first.
     in_progress: BTreeMap<u64, MailboxWaiter>,
     unmatched: UnmatchedAnswers,
     /// Time at which the current oldest call in progress became the oldest.
@@ -84,6 +92,7 @@ struct UnmatchedAnswers {
     calls: BTreeSet<u64>,
 }
 
+/// Caller that waits for a response.
 #[derive(Debug)]
 struct MailboxWaiter {
     reply: oneshot::Sender<Result<Bytes, LocalCallError>>,
@@ -115,6 +124,7 @@ impl Mailbox {
     pub(crate) fn new(limits: &AgentLimits) -> Self {
         let capacity = usize::try_from(limits.mailbox).unwrap_or(usize::MAX / 2);
         let (lines, receiver) = mpsc::channel(capacity.saturating_add(EXTRA_LINE_CAPACITY));
+
         Self(Arc::new(Mutex::new(MailboxState {
             lines: Some(lines),
             receiver: Some(receiver),
@@ -135,12 +145,16 @@ impl Mailbox {
     ) -> Result<PendingAnswer, LocalCallError> {
         let line = json_rpc::begin_call(call);
         let slot = instance.reserve_slot().ok_or(LocalCallError::Busy)?;
+
         let (reply, result) = oneshot::channel();
-        let slot = Some(slot);
-        let begun = call.start_signal.clone();
-        let trace = call.trace;
-        let waiter = MailboxWaiter { reply, slot, begun, trace };
-        let rank = self.queue(call.priority, true, QueuedMessage::Call(line, waiter))?;
+        let waiter = MailboxWaiter {
+            reply,
+            slot: Some(slot),
+            begun: call.start_signal.clone(),
+            trace: call.trace,
+        };
+        let rank = self.queue(call.priority, QueuedMessage::Call(line, waiter))?;
+
         Ok(PendingAnswer { result, rank, mailbox: self.clone() })
     }
 
@@ -152,11 +166,13 @@ impl Mailbox {
     ) -> Result<(), LocalCallError> {
         let bytes = json_rpc::finish_notice(json_rpc::begin_call(call));
         let slot = instance.reserve_slot().ok_or(LocalCallError::Busy)?;
+
         let notice = QueuedMessage::Notice(InputLine { bytes, slot: Some(slot) });
-        self.queue(call.priority, false, notice).map(drop)
+        self.queue(call.priority, notice)?;
+        Ok(())
     }
 
-    /// Waits for the response to a delivered call. If the call has a `begun` channel, its deadline
+    /// Waits for the response to a delivered call. If the call has a `start_signal`, its deadline
     /// applies only until the program begins the call.
     pub(crate) async fn wait_for_answer(
         pending_answer: Result<PendingAnswer, LocalCallError>,
@@ -169,15 +185,23 @@ impl Mailbox {
                 Err(_elapsed) => Err(LocalCallError::TimedOut),
             };
         };
+
         let mut begun_receiver = begun.subscribe();
         tokio::select! {
             biased;
-            result = &mut pending_answer.result => return result.unwrap_or(Err(LocalCallError::Crashed)),
-            _begun = begun_receiver.wait_for(|begun| *begun) => {}
-            () = sleep_until(call.deadline) => if pending_answer.withdraw() {
-                return Err(LocalCallError::Busy);
-            },
+            result = &mut pending_answer.result => {
+                return result.unwrap_or(Err(LocalCallError::Crashed));
+            }
+            _ = begun_receiver.wait_for(|begun| *begun) => {}
+            () = sleep_until(call.deadline) => {
+                // The program may have begun the call at the last moment.
+                if pending_answer.withdraw() {
+                    return Err(LocalCallError::Busy);
+                }
+            }
         }
+
+        // The program has begun the call, so the deadline no longer applies.
         (&mut pending_answer.result).await.unwrap_or(Err(LocalCallError::Crashed))
     }
 
@@ -199,7 +223,8 @@ impl Mailbox {
         self.enqueue_priority(json_rpc::MERGE, &params)
     }
 
-    /// Sends a request of the host; the timeout of a message applies.
+    /// Sends a request of the host, and waits for the response. The request needs no deadline of
+    /// its own, because the program's timeout for a message applies to it.
     async fn request(&self, method: &str, params: &[u8]) -> Result<Bytes, String> {
         let response = self.enqueue_priority(method, params).map_err(|error| error.to_string())?;
         match response.await {
@@ -217,33 +242,36 @@ impl Mailbox {
         let (reply, response) = oneshot::channel();
         let waiter = MailboxWaiter { reply, slot: None, begun: None, trace: None };
         let request = QueuedMessage::Call(json_rpc::begin(method, params), waiter);
-        self.queue(TaskPriority::High, true, request)?;
+        self.queue(TaskPriority::High, request)?;
         Ok(response)
     }
 
+    /// Adds a message to the queue, and sends it at once if the program can take it.
     fn queue(
         &self,
         priority: TaskPriority,
-        expects_response: bool,
         message: QueuedMessage,
     ) -> Result<MessageRank, LocalCallError> {
         let mut state = self.0.lock();
         if state.lines.is_none() {
             return Err(LocalCallError::Stopping);
         }
+
+        let expects_response = matches!(message, QueuedMessage::Call(..));
         let rank = state.queue.push(priority, expects_response, message);
         state.send_queued();
         Ok(rank)
     }
 
-    /// Queues a line that is not a call. Returns `false` for a line that is dropped, as the queue
-    /// is full or closed.
+    /// Sends a line that is not a call, ahead of the queued messages. Returns `false` if the line
+    /// is dropped because the channel to the program is full or closed.
     pub(crate) fn send_line(&self, line: Vec<u8>) -> bool {
-        let line = InputLine { bytes: line, slot: None };
-        self.0.lock().lines.as_ref().is_some_and(|lines| lines.try_send(line).is_ok())
+        let state = self.0.lock();
+        let Some(lines) = &state.lines else { return false };
+        lines.try_send(InputLine { bytes: line, slot: None }).is_ok()
     }
 
-    /// Delivers a response to its caller; dropped if no caller waits.
+    /// Delivers a response to its caller. The response is dropped if no caller waits.
     pub(crate) fn answer(&self, id: u64, result: Result<Bytes, LocalCallError>) {
         self.deliver(id, result);
         self.match_answers();
@@ -258,9 +286,11 @@ impl Mailbox {
         if calls.is_empty() {
             return false;
         }
+
         state.unmatched.calls.extend(calls);
         state.unmatched.results.push_back(result);
         drop(state);
+
         self.match_answers();
         true
     }
@@ -268,6 +298,7 @@ impl Mailbox {
     /// Delivers the responses without a usable id whose calls are known.
     fn match_answers(&self) {
         loop {
+            // The lock must be released before `deliver` takes it again.
             let next = self.0.lock().unmatched.next();
             let Some((id, result)) = next else { return };
             self.deliver(id, result);
@@ -282,20 +313,30 @@ impl Mailbox {
         let Some(MailboxWaiter { reply, slot, .. }) = state.in_progress.remove(&id) else {
             return;
         };
+
         if oldest == Some(id) {
             state.oldest_since = Instant::now();
         }
         state.queue.finish();
         state.send_queued();
         drop(state);
-        let size = result.as_ref().map_or_else(LocalCallError::size, Bytes::len);
+
+        let size = match &result {
+            Ok(response) => response.len(),
+            Err(error) => error.size(),
+        };
         // Requests of the host have no slot and no size limit here, because an exported state may
         // be larger.
-        let is_too_big = slot.is_some() && size > LocalCall::MAX_SIZE;
+        let result = if slot.is_some() && size > LocalCall::MAX_SIZE {
+            Err(LocalCallError::TooBig { size, max: LocalCall::MAX_SIZE })
+        } else {
+            result
+        };
+
+        // The slot is released first, so that it is free for the caller's next call.
         drop(slot);
-        let size_error =
-            is_too_big.then_some(LocalCallError::TooBig { size, max: LocalCall::MAX_SIZE });
-        let _caller_gone = reply.send(size_error.map_or(result, Err));
+        // The caller may have stopped waiting.
+        let _ = reply.send(result);
     }
 
     /// Takes the receiving end of the lines to the program; succeeds once.
@@ -318,14 +359,17 @@ impl Mailbox {
         let is_open = state.open;
         let queued_messages = state.queue.drain();
         drop(state);
+
         for message in queued_messages {
             match message {
                 QueuedMessage::Notice(line) if is_open => {
-                    let _lost = lines.try_send(line);
+                    // A notification is lost if the program no longer reads its input.
+                    let _ = lines.try_send(line);
                 }
                 QueuedMessage::Notice(_) => {}
                 QueuedMessage::Call(_, MailboxWaiter { reply, .. }) => {
-                    let _caller_gone = reply.send(Err(LocalCallError::Stopping));
+                    // The caller may have stopped waiting.
+                    let _ = reply.send(Err(LocalCallError::Stopping));
                 }
             }
         }
@@ -350,14 +394,17 @@ impl Mailbox {
         !state.in_progress.is_empty() && state.oldest_since.elapsed() > limit
     }
 
-    /// Fails all calls in progress after the end of the program. Returns `true` if any belonged to
-    /// a caller.
+    /// Fails all calls in progress after the end of the program. Returns `true` if any of them came
+    /// from a caller, and not from the host itself.
     pub(crate) fn fail_pending_calls(&self) -> bool {
         self.close();
+
         let mut state = self.0.lock();
         state.receiver = None;
         let calls = std::mem::take(&mut state.in_progress);
         drop(state);
+
+        // Dropping a waiter closes its channel, which the caller reads as a crash.
         calls.into_values().any(|waiter| waiter.slot.is_some())
     }
 }
@@ -369,11 +416,14 @@ impl UnmatchedAnswers {
         if self.calls.len() > self.results.len() {
             return None;
         }
+
         let result = self.results.pop_front()?;
         let Some(call) = self.calls.pop_first() else {
+            // No call is left that the remaining responses could belong to.
             self.results.clear();
             return None;
         };
+
         Some((call, result))
     }
 }
@@ -381,7 +431,11 @@ impl UnmatchedAnswers {
 impl MailboxState {
     /// Sends queued messages up to the concurrency limit of the program.
     fn send_queued(&mut self) {
-        let Some(lines) = self.lines.as_ref().filter(|_| self.open) else { return };
+        if !self.open {
+            return;
+        }
+        let Some(lines) = &self.lines else { return };
+
         while lines.capacity() > 0
             && let Some(message) = self.queue.begin()
         {
@@ -391,15 +445,19 @@ impl MailboxState {
                     if let Some(begun) = &waiter.begun {
                         begun.send_replace(true);
                     }
+
                     if self.in_progress.is_empty() {
                         self.oldest_since = Instant::now();
                     }
+
                     self.last_id += 1;
                     self.in_progress.insert(self.last_id, waiter);
                     InputLine { bytes: json_rpc::finish(line, self.last_id), slot: None }
                 }
             };
-            let _there_is_room = lines.try_send(line);
+
+            // The loop's condition has checked that there is room.
+            let _ = lines.try_send(line);
         }
     }
 }

@@ -1,4 +1,4 @@
-//! MCP servers: one session with each server, which all clients share.
+//! MCP (Model Context Protocol) servers: one session with each server, which all clients share.
 //!
 //! Clients connect from any node, as [`serve`] describes. A client that closes its connection
 //! cancels its request. [`call_tool`] exposes the tools of the server as methods of the agent.
@@ -16,7 +16,7 @@ use covey_types::{
     agent::{AgentSpec, PortProtocol},
     mcp,
 };
-use serde::Deserialize;
+use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::value::RawValue;
 use tokio::{
     io::{AsyncRead, AsyncWrite, AsyncWriteExt as _, split},
@@ -55,9 +55,9 @@ pub(crate) struct McpServer {
 #[derive(Debug)]
 enum McpTransport {
     /// Standard streams of the program.
-    Stdio(StdioSession, Mailbox),
-    /// Streamable HTTP, at an endpoint or else at the agent's first port whose protocol is MCP.
-    Http(HttpSession, Option<HttpTarget>),
+    Stdio { session: StdioSession, mailbox: Mailbox },
+    /// Streamable HTTP, at `endpoint` or else at the agent's first port whose protocol is MCP.
+    Http { session: HttpSession, endpoint: Option<HttpTarget> },
 }
 
 /// Request of a client.
@@ -67,6 +67,25 @@ struct McpRequest<'a> {
     params: &'a [u8],
     /// Receives the notifications about the progress, as lines.
     progress: mpsc::Sender<Vec<u8>>,
+}
+
+/// Client that has asked for notifications about the progress of its request.
+#[derive(Debug)]
+struct ProgressClient {
+    /// Progress token that the client chose. The server sees the id of the request instead.
+    token: Box<RawValue>,
+    /// Carries the notifications to the client.
+    lines: mpsc::Sender<Vec<u8>>,
+}
+
+impl ProgressClient {
+    /// Forwards a progress notification of the server, with the client's own token put back.
+    fn report(&self, params: mcp::Members) {
+        let params = mcp::with_token(params, &self.token);
+        let line = json_rpc::begin("notifications/progress", params.as_bytes());
+        // A slow client misses the notification.
+        let _ = self.lines.try_send(json_rpc::finish_notice(line));
+    }
 }
 
 /// Maximum length of a message in bytes. It is large because results may contain images and
@@ -81,12 +100,12 @@ const NOTIFICATION_CAPACITY: usize = 16;
 impl McpServer {
     /// Creates a server on the standard streams of the program that reads `mailbox`.
     pub(crate) fn on_stdio(spec: &AgentSpec, mailbox: Mailbox) -> Self {
-        Self::new(spec, McpTransport::Stdio(StdioSession::default(), mailbox))
+        Self::new(spec, McpTransport::Stdio { session: StdioSession::default(), mailbox })
     }
 
     /// Creates a server at `endpoint`, or with `None` at a port of its instance.
     pub(crate) fn on_http(spec: &AgentSpec, endpoint: Option<HttpTarget>) -> Self {
-        Self::new(spec, McpTransport::Http(HttpSession::default(), endpoint))
+        Self::new(spec, McpTransport::Http { session: HttpSession::default(), endpoint })
     }
 
     fn new(spec: &AgentSpec, transport: McpTransport) -> Self {
@@ -97,8 +116,8 @@ impl McpServer {
     /// Returns the result of `initialize` or `server/discover`.
     async fn describe(&self, instance: &Instance) -> NodeApiResult {
         match &self.transport {
-            McpTransport::Stdio(session, _) => session.description(),
-            McpTransport::Http(session, endpoint) => {
+            McpTransport::Stdio { session, .. } => session.description(),
+            McpTransport::Http { session, endpoint } => {
                 session.description(&target(endpoint.as_ref(), instance)?).await
             }
         }
@@ -115,9 +134,10 @@ impl McpServer {
         if let Err(reason) = self.approvals.check(node, &request).await {
             return Ok(approval::refusal(&reason));
         }
+
         match &self.transport {
-            McpTransport::Stdio(session, mailbox) => session.request(mailbox, request).await,
-            McpTransport::Http(session, endpoint) => {
+            McpTransport::Stdio { session, mailbox } => session.request(mailbox, request).await,
+            McpTransport::Http { session, endpoint } => {
                 session.request(&target(endpoint.as_ref(), instance)?, request).await
             }
         }
@@ -139,7 +159,7 @@ pub(crate) async fn serve(
     client: impl AsyncRead + AsyncWrite,
 ) {
     // I/O errors are ignored, because either side may close the connection at any time.
-    let _closed = serve_client(&server, &instance, &node, client).await;
+    let _ = serve_client(&server, &instance, &node, client).await;
 }
 
 async fn serve_client(
@@ -151,8 +171,11 @@ async fn serve_client(
     let (reader, mut writer) = split(client);
     let mut notices = server.notices.subscribe();
     writer.write_all(&json_rpc::answer("0", server.describe(instance).await)).await?;
+
+    // Pass on the server's notifications until the client sends its request.
     let mut lines = Lines::new(reader, MAX_MESSAGE_LEN);
     let line = {
+        // The read lives outside the loop, because cancelling it would lose a partial line.
         let mut next = pin!(lines.next());
         loop {
             tokio::select! {
@@ -164,6 +187,7 @@ async fn serve_client(
             }
         }
     };
+
     let Some(line) = line else { return Ok(()) };
     let ProgramMessage::Request { id, method, params } = json_rpc::parse(&line) else {
         return Ok(());
@@ -171,6 +195,8 @@ async fn serve_client(
     if instance.is_stopping() {
         return refuse(&mut writer).await;
     }
+
+    // Pass on the progress until the response arrives. Returning early cancels the request.
     let (progress, mut progress_receiver) = mpsc::channel(NOTIFICATION_CAPACITY);
     let request = McpRequest { method: &method, params: &params, progress };
     let mut response = pin!(server.request(instance, node, request));
@@ -184,11 +210,13 @@ async fn serve_client(
             () = instance.ended() => return Ok(()),
         }
     };
+
     if response.as_ref().is_err_and(|error| is_loss(error, instance.is_stopping())) {
         // Closes the connection without a response. The client thus learns that the server is lost,
         // and retries the request if that is safe.
         return Ok(());
     }
+
     writer.write_all(&json_rpc::answer(&id, response)).await?;
     writer.shutdown().await
 }
@@ -212,20 +240,24 @@ pub(crate) async fn call_tool(
     let arguments: Box<RawValue> =
         serde_json::from_slice(arguments).map_err(|_| LocalCallError::NotJson)?;
     let params = mcp::object([("name", mcp::encode(&*call.method)), ("arguments", arguments)]);
-    let progress = mpsc::channel(1).0;
+
+    // A call has no use for progress notifications, so the receiver is dropped.
+    let (progress, _) = mpsc::channel(1);
     let request = McpRequest { method: "tools/call", params: params.get().as_bytes(), progress };
+
     let deadline = call.begin();
-    let response = async {
+    let timed_request = async {
         let response = server.request(instance, node, request);
         match deadline {
-            Some(deadline) => timeout_at(deadline, response).await.ok(),
-            None => Some(response.await),
+            Some(deadline) => timeout_at(deadline, response).await,
+            None => Ok(response.await),
         }
     };
     let response = tokio::select! {
-        response = response => response.ok_or(LocalCallError::TimedOut)?,
+        response = timed_request => response.map_err(|_elapsed| LocalCallError::TimedOut)?,
         () = instance.ended() => return Err(LocalCallError::Crashed),
     };
+
     call_result(response, instance.is_stopping())
 }
 
@@ -263,26 +295,37 @@ struct ToolContent {
     text: Option<String>,
 }
 
+/// Extracts the value that [`call_tool`] returns from the result of a tool.
 fn tool_value(result: &[u8]) -> Result<Bytes, LocalCallError> {
-    let to_call_error = |error: serde_json::Error| {
-        let text = format!("the result of the tool cannot be read: {error}");
-        LocalCallError::agent(LocalCallError::INTERNAL_ERROR, text)
+    let ToolResult { structured_content, content, is_error } = parse_tool_json(result)?;
+    let parts: Vec<ToolContent> = match &content {
+        Some(content) => parse_tool_json(content.get().as_bytes())?,
+        None => Vec::new(),
     };
-    let ToolResult { structured_content, content, is_error } =
-        serde_json::from_slice(result).map_err(to_call_error)?;
-    let parts = content.as_ref().map(|content| serde_json::from_str(content.get()));
-    let parts: Vec<ToolContent> = parts.transpose().map_err(to_call_error)?.unwrap_or_default();
+
+    // The result counts as text only if every part of it is text.
     let texts: Option<Vec<String>> = parts.into_iter().map(|part| part.text).collect();
     let text = texts.map(|texts| texts.join("\n"));
+
     if is_error {
-        let text = text.unwrap_or_else(|| "the tool has failed".to_owned());
-        return Err(LocalCallError::agent(NodeApiError::FAILED, text));
+        let message = text.unwrap_or_else(|| "the tool has failed".to_owned());
+        return Err(LocalCallError::agent(NodeApiError::FAILED, message));
     }
-    let value = match (structured_content, text, content) {
-        (Some(value), ..) | (None, None, Some(value)) => value,
-        (None, text, _) => mcp::encode(&text),
+
+    let value = match (structured_content, content) {
+        (Some(structured), _) => structured,
+        (None, Some(content)) if text.is_none() => content,
+        (None, _) => mcp::encode(&text),
     };
     Ok(Bytes::copy_from_slice(value.get().as_bytes()))
+}
+
+/// Parses the result of a tool, or a part of it.
+fn parse_tool_json<T: DeserializeOwned>(json: &[u8]) -> Result<T, LocalCallError> {
+    serde_json::from_slice(json).map_err(|error| {
+        let message = format!("the result of the tool cannot be read: {error}");
+        LocalCallError::agent(LocalCallError::INTERNAL_ERROR, message)
+    })
 }
 
 /// Returns the address of an HTTP server.
@@ -291,11 +334,11 @@ fn target(endpoint: Option<&HttpTarget>, instance: &Instance) -> Result<HttpTarg
         return Ok(endpoint.clone());
     }
 
-    let mut ports = instance.ports().iter().map(|port| &port.local);
-    ports
-        .find(|port| port.protocol == PortProtocol::Mcp)
-        .map(|port| HttpTarget::Port(port.number))
-        .ok_or_else(starting_error)
+    match instance.ports().iter().find(|port| port.local.protocol == PortProtocol::Mcp) {
+        Some(port) => Ok(HttpTarget::Port(port.local.number)),
+        // An instance gets its ports when its program starts.
+        None => Err(starting_error()),
+    }
 }
 
 /// Responds to a request from a server. Only `ping` is supported, because the session is shared by

@@ -1,4 +1,7 @@
 //! Log of a program's output, with line endings interpreted as by a terminal.
+//!
+//! A line appears in the log before it is complete, and a carriage return overwrites it. A progress
+//! bar therefore takes a single line of the log.
 
 use covey_types::agent::{LogLine, LogStream};
 use tokio::io::{AsyncRead, AsyncReadExt as _};
@@ -23,6 +26,7 @@ pub(crate) struct UnfinishedLine {
 pub(crate) async fn log(mut pipe: impl AsyncRead + Unpin, stream: LogStream, log: InstanceLog) {
     let mut output = UnfinishedLine::new(stream);
     let mut bytes = vec![0; READ_SIZE];
+
     while let Ok(length @ 1..) = pipe.read(&mut bytes).await {
         output.append(bytes.get(..length).unwrap_or_default(), &log);
     }
@@ -37,28 +41,42 @@ impl UnfinishedLine {
     pub(crate) fn append(&mut self, bytes: &[u8], log: &InstanceLog) {
         for byte in bytes {
             match byte {
-                b'\n' => {
-                    let text = self.text();
-                    // If the guard could not execute the program, it prints a JSON message. Only
-                    // the error text of that message is logged.
-                    let error = text.contains(NOT_STARTED).then(|| json_rpc::start_error(&text));
-                    log.write(self.stream, error.flatten().unwrap_or(text));
-                    *self = Self::new(self.stream);
-                }
+                b'\n' => self.finish(log),
                 b'\r' => self.is_after_carriage_return = true,
-                byte => {
-                    if std::mem::take(&mut self.is_after_carriage_return) {
-                        self.line.clear();
-                    }
-                    if self.line.len() < LogLine::MAX_LEN {
-                        self.line.push(*byte);
-                    }
-                }
+                byte => self.push(*byte),
             }
         }
+
         if !self.line.is_empty() {
             log.show(self.stream, self.text());
         }
+    }
+
+    /// Adds a byte to the line, unless the line is already as long as the log allows.
+    fn push(&mut self, byte: u8) {
+        if self.is_after_carriage_return {
+            self.is_after_carriage_return = false;
+            self.line.clear();
+        }
+
+        if self.line.len() < LogLine::MAX_LEN {
+            self.line.push(byte);
+        }
+    }
+
+    /// Writes the line to the log, and begins the next line.
+    fn finish(&mut self, log: &InstanceLog) {
+        let mut text = self.text();
+        // If the process guard could not execute the program, it prints a JSON message. Only the
+        // error text of that message is logged.
+        if text.contains(NOT_STARTED)
+            && let Some(error) = json_rpc::start_error(&text)
+        {
+            text = error;
+        }
+
+        log.write(self.stream, text);
+        *self = Self::new(self.stream);
     }
 
     fn text(&self) -> String {

@@ -1,4 +1,8 @@
 //! Ports of a program or container: numbers, variables and checks.
+//!
+//! Before a start, each port of the specification gets a number on this computer, which the program
+//! learns from variables such as `PORT`. After the start, a task watches the ports and signals to
+//! the instance's supervisor when they become healthy, and when they fail.
 
 use std::{
     collections::BTreeMap,
@@ -23,8 +27,10 @@ use super::{
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct AssignedPort {
     pub(crate) local: LocalPort,
+    /// Name of the environment variable that holds the number.
     variable: String,
-    /// Number in the container, whose engine publishes the port; `None` if it is the local one.
+    /// Number inside the container, whose engine publishes the port; `None` if the program listens
+    /// at the local number.
     in_container: Option<u16>,
 }
 
@@ -44,7 +50,9 @@ pub(crate) async fn assign(ports: &[Port]) -> Result<Vec<AssignedPort>, ProgramS
     // All ports stay open until the last is chosen, so that no number is chosen twice.
     let mut listeners = Vec::new();
     let mut assigned_ports = Vec::new();
+
     for port in ports {
+        // For the number 0, the system chooses a free port.
         let requested_number = port.number.unwrap_or(0);
         let listener = match bind(requested_number).await {
             Err(error) if error.kind() == io::ErrorKind::AddrInUse => {
@@ -60,6 +68,7 @@ pub(crate) async fn assign(ports: &[Port]) -> Result<Vec<AssignedPort>, ProgramS
             }
             listener => listener?,
         };
+
         assigned_ports.push(AssignedPort {
             local: LocalPort::new(port, listener.local_addr()?.port()),
             variable: port.variable(),
@@ -67,6 +76,7 @@ pub(crate) async fn assign(ports: &[Port]) -> Result<Vec<AssignedPort>, ProgramS
         });
         listeners.push(listener);
     }
+
     Ok(assigned_ports)
 }
 
@@ -84,49 +94,62 @@ async fn bind(number: u16) -> io::Result<TcpListener> {
     }
 }
 
-/// Assigns the numbers on the host under which the ports of a project are published: those of the
-/// specification, or else free ones.
+/// Assigns the numbers under which the ports of a project are published on this computer: the
+/// fixed numbers of the specification, or else free numbers.
 pub(crate) async fn publish_project(
     ports: &[Port],
     project: &Project,
 ) -> Result<Vec<AssignedPort>, ProgramStartError> {
-    /// Lowest number that needs no privilege. The engine may open lower ones that the node may not try.
+    /// Lowest port number that needs no privilege.
     const FIRST_UNPRIVILEGED: u16 = 1_024;
 
+    // `assign` tests a number by binding it. That test is skipped for privileged numbers, which the
+    // engine may open although the node may not, and for numbers that a service binds itself.
     let mut probes = ports.to_vec();
     for probe in &mut probes {
         let is_bound = project.bound_number(probe).is_some();
-        probe.number = probe.number.filter(|number| *number >= FIRST_UNPRIVILEGED && !is_bound);
+        let is_privileged = probe.number.is_some_and(|number| number < FIRST_UNPRIVILEGED);
+        if is_bound || is_privileged {
+            probe.number = None;
+        }
     }
+
     let mut assigned_ports = assign(&probes).await?;
     for (assigned_port, port) in assigned_ports.iter_mut().zip(ports) {
-        let target = project.target_of(&port.name);
-        let service = target.and_then(|(service, _)| project.services.get(service));
-        let fixed_number = project.bound_number(port).or(port.number);
-        assigned_port.local.number = fixed_number.unwrap_or(assigned_port.local.number);
-        assigned_port.local.is_published =
-            service.is_some_and(|service| service.network != ServiceNetwork::Host);
-        assigned_port.in_container = target.and_then(|(_, number)| number);
+        if let Some(fixed_number) = project.bound_number(port).or(port.number) {
+            assigned_port.local.number = fixed_number;
+        }
+
+        if let Some((service_name, in_container)) = project.target_of(&port.name) {
+            let service = project.services.get(service_name);
+            assigned_port.local.is_published =
+                service.is_some_and(|service| service.network != ServiceNetwork::Host);
+            assigned_port.in_container = in_container;
+        }
     }
+
     Ok(assigned_ports)
 }
 
 /// Returns the environment variables with the numbers of the ports.
 pub(crate) fn variables(ports: &[AssignedPort]) -> BTreeMap<&str, String> {
-    let first = ports.first().map(|port| ("PORT", port));
-    let named = ports.iter().map(|port| (&*port.variable, port));
-    first
-        .into_iter()
-        .chain(named)
-        .map(|(name, port)| (name, port.own_number().to_string()))
-        .collect()
+    let mut variables = BTreeMap::new();
+    if let Some(first) = ports.first() {
+        variables.insert("PORT", first.own_number().to_string());
+    }
+    for port in ports {
+        variables.insert(port.variable.as_str(), port.own_number().to_string());
+    }
+    variables
 }
 
 /// Replaces `${PORT}` and `${PORT_NAME}` in an argument or a variable.
 pub(crate) fn expand(text: &str, variables: &BTreeMap<&str, String>) -> String {
-    variables
-        .iter()
-        .fold(text.to_owned(), |text, (name, value)| text.replace(&format!("${{{name}}}"), value))
+    let mut expanded = text.to_owned();
+    for (name, value) in variables {
+        expanded = expanded.replace(&format!("${{{name}}}"), value);
+    }
+    expanded
 }
 
 /// Runs `watch` once the program with the process group `group` listens at all of its ports.
@@ -139,17 +162,20 @@ pub(crate) async fn watch_if_own<F: Future<Output = ()>>(
 ) {
     for port in &ports {
         let number = port.local.number;
-        if !is_own_listener(number, group, port.local.interval().min(START_CHECK_INTERVAL)).await {
+        let interval = port.local.interval().min(START_CHECK_INTERVAL);
+        if !is_own_listener(number, group, interval).await {
             let error = format!("another program listens at its port {number}");
-            let _program_gone =
-                signals.send(Signal::Failed(ExitReason::NotStarted { error })).await;
+            // Sending fails only if the instance has already ended.
+            let _ = signals.send(Signal::Failed(ExitReason::NotStarted { error })).await;
             return;
         }
     }
+
     watch(ports, signals).await;
 }
 
-/// Signals the start of a program that accepts no messages, once its ports have passed their checks.
+/// Signals the start of a program that accepts no messages, once its ports have passed their
+/// checks.
 pub(crate) async fn watch_start(ports: Vec<AssignedPort>, signals: mpsc::Sender<Signal>) {
     wait_for_start(&ports).await;
     if signals.send(Signal::Ready).await.is_ok() {
@@ -164,9 +190,12 @@ pub(crate) async fn watch(ports: Vec<AssignedPort>, signals: mpsc::Sender<Signal
     if ports.is_empty() {
         return;
     }
+
     let checks = ports.iter().map(|port| Box::pin(port.local.until_unhealthy()));
     let (reason, ..) = futures::future::select_all(checks).await;
-    let _program_gone = signals.send(Signal::Failed(reason)).await;
+
+    // Sending fails only if the instance has already ended.
+    let _ = signals.send(Signal::Failed(reason)).await;
 }
 
 /// Waits until a program that accepts no messages counts as started.

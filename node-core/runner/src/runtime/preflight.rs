@@ -1,4 +1,8 @@
-//! Checks of requirements without a start: programs, folders, images and CPU limits.
+//! Checks whether this computer could run an agent, without starting the agent.
+//!
+//! A *requirement* is something that an agent needs on its computer, such as a program, a folder or
+//! an image. The node publishes the requirements that are unmet, each with its cause. A result also
+//! states how long it stays valid, so that costly checks are repeated rarely.
 
 use std::{ffi::OsString, io::ErrorKind, path::Path, time::Duration};
 
@@ -13,8 +17,8 @@ use super::{
 };
 use crate::{cpu_limit, requirement_check::RequirementCheck};
 
-/// Validity of a check that found the image. A longer one would miss a pruned image, and a shorter
-/// one would keep an engine awake that systemd starts on demand.
+/// Validity of a check that found the image. A longer time would miss a pruned image, and a shorter
+/// time would keep an engine awake that systemd starts on demand.
 const LOCAL_IMAGE_TTL: Duration = Duration::from_hours(1);
 /// Validity of a check that found the image in its registry. Registries limit the requests of
 /// anonymous users to some dozens an hour.
@@ -22,7 +26,7 @@ const REGISTRY_IMAGE_TTL: Duration = Duration::from_hours(24);
 /// Validity of a check that did not find the image, or got no clear response. A person may be
 /// providing the image.
 const MISSING_IMAGE_TTL: Duration = Duration::from_mins(5);
-/// Validity of a check that reached the engine, and so the time for which a dead one goes unnoticed.
+/// Validity of a check that reached the engine. A dead engine goes unnoticed for this long.
 const ENGINE_TTL: Duration = Duration::from_secs(15);
 /// Validity of a check of the engine's disk. Podman needs most of a second to name its folder.
 const ENGINE_SPACE_TTL: Duration = Duration::from_mins(1);
@@ -35,26 +39,20 @@ const NO_ENGINE: &str = "neither Podman nor Docker can be reached";
 pub(crate) async fn check(requirement: &Requirement) -> RequirementCheck {
     let unmet = match requirement {
         Requirement::Program { command, search_path: stated_path } => {
-            let command = command.clone();
             let folders = stated_path.clone().map(OsString::from).or_else(search_path);
-            let lookup = move || files::find(Path::new("/"), &command, None, folders.as_deref());
-            match spawn_blocking(lookup).await {
-                Ok(Err(ProgramStartError::Missing(program))) => {
-                    Some(format!("the program {} is not installed", program.command))
-                }
-                Ok(Err(ProgramStartError::CannotRun(cause))) => Some(cause),
-                Ok(Ok(_) | Err(ProgramStartError::Io(_))) | Err(_) => None,
+            check_program(command.clone(), folders).await
+        }
+        Requirement::Folder(folder) => match fs::metadata(folder).await {
+            Ok(metadata) if metadata.is_dir() => None,
+            _ => Some(format!("there is no folder {folder}")),
+        },
+        Requirement::Path(path) => match fs::metadata(path).await {
+            Err(error) if error.kind() == ErrorKind::NotFound => {
+                Some(format!("there is no {path}"))
             }
-        }
-        Requirement::Folder(folder) => {
-            let exists = fs::metadata(folder).await.is_ok_and(|metadata| metadata.is_dir());
-            (!exists).then(|| format!("there is no folder {folder}"))
-        }
-        // An engine that runs as root may reach a path that this user cannot.
-        Requirement::Path(path) => {
-            let error = fs::metadata(path).await.err().map(|error| error.kind());
-            (error == Some(ErrorKind::NotFound)).then(|| format!("there is no {path}"))
-        }
+            // An engine that runs as root may reach a path that this user cannot.
+            _ => None,
+        },
         Requirement::Image(image) => return check_image(image).await,
         Requirement::Engine if container::has_engine().await => {
             return RequirementCheck { unmet: None, valid_for: ENGINE_TTL };
@@ -62,8 +60,11 @@ pub(crate) async fn check(requirement: &Requirement) -> RequirementCheck {
         Requirement::Engine => Some(NO_ENGINE.to_owned()),
         Requirement::Space(path) => check_space(path.clone()).await,
         Requirement::EngineSpace => {
-            let check = async { check_space(container::storage_folder().await?).await };
-            return RequirementCheck { unmet: check.await, valid_for: ENGINE_SPACE_TTL };
+            let unmet = match container::storage_folder().await {
+                Some(folder) => check_space(folder).await,
+                None => None,
+            };
+            return RequirementCheck { unmet, valid_for: ENGINE_SPACE_TTL };
         }
         Requirement::Ports { project, numbers } => {
             let unmet = container::published_ports::describe_conflict(project, numbers).await;
@@ -77,26 +78,45 @@ pub(crate) async fn check(requirement: &Requirement) -> RequirementCheck {
             let unmet = container::mount_survey::check(requirement).await;
             return RequirementCheck { unmet, valid_for: ENGINE_TTL };
         }
-        Requirement::CpuLimit => {
-            let is_refused = matches!(spawn_blocking(cpu_limit::check_support).await, Ok(Err(_)));
-            is_refused.then(|| "the CPU time of programs cannot be limited".to_owned())
-        }
+        Requirement::CpuLimit => match spawn_blocking(cpu_limit::check_support).await {
+            Ok(Err(_)) => Some("the CPU time of programs cannot be limited".to_owned()),
+            _ => None,
+        },
     };
+
     RequirementCheck { unmet, valid_for: Duration::ZERO }
 }
 
-/// Returns `path` if its disk is almost full. The cause has no numbers, because all members receive
-/// each change.
-async fn check_space(path: String) -> Option<String> {
-    let check = move || {
-        // The node may not enter a folder of another user, whose parent is usually on the same disk.
-        let nearest = Path::new(&path).ancestors().find(|path| path.try_exists().is_ok())?;
-        let (free, capacity) = volume::usable_room(nearest)?;
-        (free < volume::reserve(capacity)).then_some(path)
-    };
-    spawn_blocking(check).await.ok()?
+/// Returns why `command` cannot be run from the search path `folders`; `None` if it can.
+async fn check_program(command: String, folders: Option<OsString>) -> Option<String> {
+    let lookup =
+        spawn_blocking(move || files::find(Path::new("/"), &command, None, folders.as_deref()));
+
+    match lookup.await.ok()? {
+        Err(ProgramStartError::Missing(program)) => {
+            Some(format!("the program {} is not installed", program.command))
+        }
+        Err(ProgramStartError::CannotRun(cause)) => Some(cause),
+        // An I/O error may pass, and says nothing about the program.
+        Ok(_) | Err(ProgramStartError::Io(_)) => None,
+    }
 }
 
+/// Returns `path` as the cause if its disk is almost full. The cause leaves out the free space,
+/// because each change of a cause is sent to all members.
+async fn check_space(path: String) -> Option<String> {
+    let check = spawn_blocking(move || {
+        // The node may be unable to enter another user's folder. The parent of such a folder is
+        // usually on the same disk.
+        let nearest = Path::new(&path).ancestors().find(|folder| folder.try_exists().is_ok())?;
+        let (free, capacity) = volume::usable_room(nearest)?;
+
+        if free < volume::reserve(capacity) { Some(path) } else { None }
+    });
+    check.await.ok()?
+}
+
+/// Checks that the engine has the image, or could pull it.
 async fn check_image(image: &PinnedImage) -> RequirementCheck {
     let name = &image.name;
     let (unmet, valid_for) = match container::locate_image(image).await {
@@ -108,6 +128,7 @@ async fn check_image(image: &PinnedImage) -> RequirementCheck {
         }
         ImageSource::Unknown => (None, MISSING_IMAGE_TTL),
     };
+
     RequirementCheck { unmet, valid_for }
 }
 

@@ -1,9 +1,9 @@
 //! Agents that are programs: JSON-RPC 2.0 over standard input and output, one message per line, or
 //! any program whose output is a log.
 //!
-//! Each program starts through the [guard](crate::process_guard) in a separate process group and folder.
-//! The first request is `initialize`; after its response the program receives messages, up to the
-//! concurrency limit of the specification. [`run`] runs the program until its end.
+//! Each program starts through the [guard](crate::process_guard) in a separate process group and
+//! folder. The first request is `initialize`; after its response the program receives messages, up
+//! to the concurrency limit of the specification. [`run`] runs the program until its end.
 //!
 //! The folder `windows` has the modules that differ on Windows.
 

@@ -1,7 +1,11 @@
 //! Shared state of all programs and containers of a node.
+//!
+//! `RuntimeResources` exists once per host, and `RunContext` adds the parts of a single instance.
+//! This module also tracks the leases of exclusive agents, at whose end the process guard kills the
+//! program, and runs the task that enforces memory limits.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     io,
     path::PathBuf,
     sync::{Arc, Weak},
@@ -48,15 +52,19 @@ use crate::{
 /// Shared state of all programs and containers of a node.
 #[derive(Debug)]
 pub(crate) struct RuntimeResources {
+    /// Data folder of the node.
     pub(crate) home: PathBuf,
+    /// Parent of the temporary working folders of instances.
     pub(crate) work_dir: PathBuf,
     pub(crate) node: NodeId,
     pub(crate) guard: GuardProgram,
     pub(crate) agent_api: Arc<dyn NodeApi>,
     pub(crate) folders: Arc<DataFolders>,
+    /// Files that programs wrote outside of their data, which are set aside for a person.
     pub(crate) leftovers: Leftovers,
     pub(crate) job_meter: JobMeter,
     pub(crate) tokens: ProgramTokens,
+    /// Thread that starts programs. If it could not be created, each start reports the error.
     spawner: io::Result<Spawner>,
     groups: Arc<ProcessGroups>,
     pub(crate) ended: Arc<EndedInstances>,
@@ -114,7 +122,8 @@ impl GroupOwner {
                 }
             }
             Self::Job { excess, .. } => {
-                let _reported_already = excess.try_send(());
+                // A full channel means that the excess is already reported.
+                let _ = excess.try_send(());
             }
         }
     }
@@ -147,34 +156,32 @@ impl RunContext<'_> {
         });
     }
 
-    /// Returns the variables of the instance: its ports, `env` of its specification, its secrets,
-    /// and its identity.
+    /// Returns the environment variables of the instance: its ports, `env` of its specification,
+    /// its secrets, and its identity. If a name occurs twice, the later of these sources wins.
     pub(crate) fn variables(
         &self,
         node: NodeId,
         env: &BTreeMap<String, String>,
         ports: &BTreeMap<&str, String>,
     ) -> BTreeMap<String, String> {
-        let token = self.instance.token.map(|token| ("COVEY_TOKEN", token.to_string()));
-        let identity = [
-            ("COVEY_AGENT", self.spec.name.to_string()),
-            ("COVEY_NODE", node.to_string()),
-            ("COVEY_EPOCH", self.instance.epoch.0.to_string()),
-        ];
-        let to_owned_pair = |(name, value): (&str, String)| (name.to_owned(), value);
-        let port_variables =
-            ports.iter().map(|(name, number)| to_owned_pair((*name, number.clone())));
-        let mut variables: BTreeMap<_, _> = port_variables.collect();
-        variables.extend(
-            env.iter()
-                .map(|(name, value)| to_owned_pair((name.as_str(), ports::expand(value, ports)))),
-        );
-        let secrets = self.secrets.iter();
-        variables.extend(
-            secrets
-                .map(|(name, value)| to_owned_pair((name.variable(), value.reveal().to_owned()))),
-        );
-        variables.extend(identity.into_iter().chain(token).map(to_owned_pair));
+        let mut variables = BTreeMap::new();
+        for (&name, number) in ports {
+            variables.insert(name.to_owned(), number.clone());
+        }
+        for (name, value) in env {
+            variables.insert(name.clone(), ports::expand(value, ports));
+        }
+        for (name, value) in self.secrets {
+            variables.insert(name.variable().to_owned(), value.reveal().to_owned());
+        }
+
+        variables.insert("COVEY_AGENT".to_owned(), self.spec.name.to_string());
+        variables.insert("COVEY_NODE".to_owned(), node.to_string());
+        variables.insert("COVEY_EPOCH".to_owned(), self.instance.epoch.0.to_string());
+        if let Some(token) = self.instance.token {
+            variables.insert("COVEY_TOKEN".to_owned(), token.to_string());
+        }
+
         variables
     }
 }
@@ -200,6 +207,7 @@ impl RuntimeResources {
             proxy,
             container_check,
         );
+
         Self {
             folders: Arc::new(folders),
             leftovers: Leftovers::new(config.home.join("leftovers"), config.wall),
@@ -228,8 +236,8 @@ impl RuntimeResources {
         if names.is_empty() {
             return Ok(AgentSecrets::new());
         }
-        let result = self.agent_api.secrets(names.to_vec()).await;
-        result.map_err(ProgramStartError::CannotRun)
+
+        self.agent_api.secrets(names.to_vec()).await.map_err(ProgramStartError::CannotRun)
     }
 
     /// Returns the variable with the path of an agent's data folder, if there is one.
@@ -256,7 +264,10 @@ impl RuntimeResources {
             lease.until = until;
             lease.group
         };
-        if let (Some(group), Ok(spawner)) = (group, self.spawner()) {
+
+        if let Some(group) = group
+            && let Ok(spawner) = self.spawner()
+        {
             spawner.extend_lease(group, until).await;
         }
     }
@@ -269,8 +280,12 @@ impl RuntimeResources {
 
     /// Returns the end of the lease of an exclusive agent's instance; `None` for other agents.
     pub(crate) fn lease_end(&self, instance: &Instance) -> Option<Duration> {
+        // Only exclusive agents have a fencing token.
         instance.token?;
-        Some(self.leases.lock().get(&instance.name).copied().unwrap_or_default().until)
+
+        // A lease that was never granted counts as expired.
+        let leases = self.leases.lock();
+        Some(leases.get(&instance.name).map_or(Duration::ZERO, |lease| lease.until))
     }
 
     /// Records the process group of an exclusive agent's program, or its end with `None`. Returns
@@ -280,7 +295,9 @@ impl RuntimeResources {
         instance: &Instance,
         group: Option<u32>,
     ) -> Option<Duration> {
+        // Only exclusive agents have a fencing token.
         instance.token?;
+
         let mut leases = self.leases.lock();
         let lease = leases.get_mut(&instance.name)?;
         lease.group = group;
@@ -299,6 +316,7 @@ impl RuntimeResources {
         report.recv().await;
     }
 
+    /// Stops enforcing a memory limit on the process group `group`.
     pub(crate) fn unwatch(&self, group: i32) {
         self.groups.owners.lock().remove(&group);
     }
@@ -306,23 +324,21 @@ impl RuntimeResources {
 
 /// Kills instances and jobs that exceed their memory limit; ends with the host.
 async fn enforce_memory_limits(groups: Weak<ProcessGroups>) {
-    /// Pause after an exact measurement of a group, as a multiple of the time that the measurement
-    /// took. This limits the cost to 5 % of a CPU.
-    const PAUSE_FACTOR: u32 = 20;
-
     // Groups that are below their limits only if shared pages count once, each with the earliest
     // time for the next exact measurement.
     let mut next_measurements: BTreeMap<i32, time::Instant> = BTreeMap::new();
     let mut pace = usage::pace::SamplePace::default();
+
     loop {
         pace.wait().await;
         let Some(groups) = groups.upgrade() else { return };
+
         groups.owners.lock().retain(|_, owner| !owner.is_ended_job());
-        let ids = groups.owners.lock().keys().copied().collect::<std::collections::BTreeSet<_>>();
+        let ids: BTreeSet<i32> = groups.owners.lock().keys().copied().collect();
         if !pace.is_due(&ids) {
-            drop(groups);
             continue;
         }
+
         let usages = match task::spawn_blocking(move || usage::group_usage(&ids)).await {
             Ok(Ok(usages)) => usages,
             Ok(Err(error)) => {
@@ -332,29 +348,49 @@ async fn enforce_memory_limits(groups: Weak<ProcessGroups>) {
             Err(_runtime_ends) => return,
         };
         pace.record(&usages);
+
         next_measurements.retain(|_, until| *until > time::Instant::now());
         for (group, usage) in usages {
-            let owner = groups.owners.lock().get(&group).cloned();
-            let Some(owner) = owner else { continue };
+            let Some(owner) = groups.owners.lock().get(&group).cloned() else { continue };
             let Some(limit_mib) = owner.record(usage) else { continue };
-            let kib = usage.kib;
-            let limit_kib = u64::from(limit_mib) * 1_024;
-            if kib <= limit_kib || next_measurements.contains_key(&group) {
+
+            let seems_over_limit = usage.kib > u64::from(limit_mib) * 1_024;
+            if !seems_over_limit || next_measurements.contains_key(&group) {
                 continue;
             }
-            // The sum over the processes counts shared pages repeatedly, so measure exactly before
-            // killing the group.
-            let start = time::Instant::now();
-            let exact_kib =
-                task::spawn_blocking(move || usage::deduplicated_resident_kib(group)).await;
-            let kib = exact_kib.ok().flatten().unwrap_or(kib);
-            if kib <= limit_kib {
-                next_measurements
-                    .insert(group, time::Instant::now() + PAUSE_FACTOR * start.elapsed());
-            } else {
-                let used_mib = u32::try_from(kib.div_ceil(1_024)).unwrap_or(u32::MAX);
-                owner.kill(ExitReason::OverMemory { used_mib, limit_mib });
+
+            if let Some(next) = kill_if_over_limit(group, &owner, usage.kib, limit_mib).await {
+                next_measurements.insert(group, next);
             }
         }
     }
+}
+
+/// Measures a group exactly, and kills it if it exceeds its limit. Otherwise returns the earliest
+/// time for the next exact measurement.
+///
+/// `summed_kib`, the sum over the group's processes, counts shared pages repeatedly. It decides
+/// only if the exact measurement fails.
+async fn kill_if_over_limit(
+    group: i32,
+    owner: &GroupOwner,
+    summed_kib: u64,
+    limit_mib: u32,
+) -> Option<time::Instant> {
+    /// Pause after an exact measurement of a group, as a multiple of the time that the measurement
+    /// took. This limits the cost to 5 % of a CPU.
+    const PAUSE_FACTOR: u32 = 20;
+
+    let start = time::Instant::now();
+    let kib = match task::spawn_blocking(move || usage::deduplicated_resident_kib(group)).await {
+        Ok(Some(exact_kib)) => exact_kib,
+        _ => summed_kib,
+    };
+    if kib <= u64::from(limit_mib) * 1_024 {
+        return Some(time::Instant::now() + PAUSE_FACTOR * start.elapsed());
+    }
+
+    let used_mib = u32::try_from(kib.div_ceil(1_024)).unwrap_or(u32::MAX);
+    owner.kill(ExitReason::OverMemory { used_mib, limit_mib });
+    None
 }

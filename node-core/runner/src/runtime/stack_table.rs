@@ -1,5 +1,8 @@
 //! Stacks whose containers may run on this computer, with or without an instance.
 //!
+//! A *stack* is an agent that consists of containers. These can outlive their instance and even the
+//! node, so the table keeps a record on disk from which a later instance attaches to them.
+//!
 //! A stack has a record from before its first container starts until the engine has confirmed the
 //! end of its last one. Its data folder stays open for that long.
 
@@ -33,9 +36,11 @@ const MARKER: &str = "ended";
 pub(crate) struct StackTable {
     folder: PathBuf,
     records: Mutex<BTreeMap<Name, Arc<StackRecord>>>,
+    /// See [`Self::lock_of`].
     locks: Mutex<BTreeMap<Name, Arc<tokio::sync::Mutex<()>>>>,
     /// Held while a record is written or deleted.
     writing: Mutex<()>,
+    /// Latest leases for the watchdog, the process that stops stacks after their node has died.
     renewals: watch::Sender<Renewal>,
 }
 
@@ -92,19 +97,10 @@ pub(crate) enum Halt {
 impl StackTable {
     /// Reads the records in `folder`, and deletes those from before the computer's last start.
     pub(crate) fn load(folder: &Path) -> Self {
-        let mut records = BTreeMap::new();
-        for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
-            let text = fs::read(entry.path().join(RECORD)).unwrap_or_default();
-            match serde_json::from_slice::<StackRecord>(&text) {
-                Ok(record) if record.boot == boot_id() => {
-                    records.insert(record.spec.name.clone(), Arc::new(record));
-                }
-                Ok(_) | Err(_) => drop(fs::remove_dir_all(entry.path())),
-            }
-        }
+        let records = read_records(folder);
 
         Self {
-            // The watchdog has another working folder.
+            // The path must be absolute, because the watchdog has another working folder.
             folder: std::path::absolute(folder).unwrap_or_else(|_| folder.to_owned()),
             records: Mutex::new(records),
             locks: Mutex::default(),
@@ -124,12 +120,14 @@ impl StackTable {
     /// Returns `true` if the container with this id belongs to a recorded stack.
     pub(crate) fn has_container(&self, id: &str) -> bool {
         let records = self.records.lock();
-        records.values().flat_map(|record| record.services.values()).any(|it| it.id == id)
+        records.values().flat_map(|record| record.services.values()).any(|service| service.id == id)
     }
 
-    /// Returns the lock that an instance holds, or the task that stops a stack without one.
+    /// Returns the lock of a stack. It is held by the stack's instance, or by the task that stops
+    /// a stack that has no instance.
     pub(crate) fn lock_of(&self, name: &Name) -> Arc<tokio::sync::Mutex<()>> {
         let mut locks = self.locks.lock();
+        // Forget the locks that nobody holds or waits for.
         locks.retain(|_, lock| Arc::strong_count(lock) > 1);
         Arc::clone(locks.entry(name.clone()).or_default())
     }
@@ -142,20 +140,25 @@ impl StackTable {
             None => self.records.lock().remove(name),
         };
 
-        let (table, name) = (Arc::clone(self), name.clone());
-        let write = move || {
+        let table = Arc::clone(self);
+        let name = name.clone();
+        let write = spawn_blocking(move || {
             let _writing = table.writing.lock();
             if let Err(error) = table.write(&name) {
                 tracing::warn!(agent = %name, %error, "cannot record the containers of a stack");
-                drop(fs::remove_file(table.path(&name).join(RECORD)));
+                // No later instance may attach by an outdated record.
+                let _ = fs::remove_file(table.path(&name).join(RECORD));
             }
-        };
-        let _runtime_gone = spawn_blocking(write).await;
+        });
+
+        // The task is cancelled only when the runtime shuts down.
+        let _ = write.await;
     }
 
-    /// Marks a stack whose stop begins.
+    /// Marks a stack whose stop begins, so that no instance attaches to it any more.
     pub(crate) async fn mark_ended(&self, name: &Name) {
-        let _no_record = tokio::fs::write(self.path(name).join(MARKER), "").await;
+        // A stack without a record has no folder, and needs no marker.
+        let _ = tokio::fs::write(self.path(name).join(MARKER), "").await;
     }
 
     /// Returns `true` if the node or a watchdog has begun to stop a stack.
@@ -168,6 +171,7 @@ impl StackTable {
         self.path(name).join(format!("{service}.cursor"))
     }
 
+    /// Makes the disk match the current record of a stack, or its absence.
     fn write(&self, name: &Name) -> io::Result<()> {
         let path = self.path(name);
         let Some(record) = self.get(name) else { return folder::remove(&path) };
@@ -188,6 +192,27 @@ impl StackRecord {
     pub(crate) fn project(&self) -> Option<&Project> {
         if let Runtime::Project(project) = &self.spec.runtime { Some(project) } else { None }
     }
+}
+
+/// Reads the records of the current boot, and deletes the folders of all other records.
+fn read_records(folder: &Path) -> BTreeMap<Name, Arc<StackRecord>> {
+    let Ok(entries) = fs::read_dir(folder) else { return BTreeMap::new() };
+
+    let mut records = BTreeMap::new();
+    for entry in entries.flatten() {
+        let path = entry.path();
+        let text = fs::read(path.join(RECORD)).unwrap_or_default();
+
+        if let Ok(record) = serde_json::from_slice::<StackRecord>(&text)
+            && record.boot == boot_id()
+        {
+            records.insert(record.spec.name.clone(), Arc::new(record));
+        } else if fs::remove_dir_all(&path).is_ok() {
+            tracing::debug!(path = %path.display(), "deleted the stale record of a stack");
+        }
+    }
+
+    records
 }
 
 /// Returns a text that changes with each start of the computer; `None` on systems other than Linux.

@@ -33,6 +33,7 @@ impl PendingStarts {
     /// Starts the timeout of a program.
     pub(crate) fn begin(&self, limit: Duration) -> ProgramStart {
         self.0.fetch_add(1, Ordering::Relaxed);
+
         let processors = thread::available_parallelism().map_or(1, NonZero::get);
         ProgramStart {
             starts: self.clone(),
@@ -48,10 +49,14 @@ impl ProgramStart {
     /// `true` once the timeout has elapsed.
     pub(crate) fn is_overdue(&mut self) -> bool {
         let now = Instant::now();
-        let elapsed = now - std::mem::replace(&mut self.last_check, now);
+        let elapsed = now - self.last_check;
+        self.last_check = now;
+
+        // With twice as many starting programs as CPUs, only half of the time counts.
         let programs = self.starts.0.load(Ordering::Relaxed).max(1);
-        self.remaining =
-            self.remaining.saturating_sub(elapsed * self.processors.min(programs) / programs);
+        let share = elapsed * self.processors.min(programs) / programs;
+        self.remaining = self.remaining.saturating_sub(share);
+
         self.remaining.is_zero()
     }
 }

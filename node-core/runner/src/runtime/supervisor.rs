@@ -1,4 +1,8 @@
-//! Supervision of a started program or container: its start, its messages, and the orders of the host.
+//! Supervision of a program or container whose process has been created.
+//!
+//! The supervisor watches for everything that ends an instance: its exit, a failure that its pipes
+//! or ports signal, an order of the host, and the timeouts of the start and of calls. It only
+//! returns a `Verdict`; the runtime then does the stopping or killing.
 
 use std::{pin::pin, time::Duration};
 
@@ -19,8 +23,8 @@ use crate::log::InstanceLog;
 #[derive(Debug)]
 pub(crate) struct Supervisor {
     pub(crate) signals: mpsc::Receiver<Signal>,
-    /// Signals the task that writes to the program's input to send the messages after the first
-    /// line. `None` once the program has started.
+    /// Tells the task that writes the program's input that messages may follow `initialize`.
+    /// `None` once the program has started.
     ready: Option<oneshot::Sender<()>>,
     /// Start timeout; `None` once the program has started.
     start: Option<ProgramStart>,
@@ -46,7 +50,7 @@ impl Supervisor {
         Self { signals, ready: Some(ready), start: Some(start) }
     }
 
-    /// Returns `true` once the program has started, or was stopped before.
+    /// Returns `true` once the program has started, or a stop has cut its start short.
     pub(crate) fn has_started(&self) -> bool {
         self.ready.is_none()
     }
@@ -60,12 +64,12 @@ impl Supervisor {
         started: &mut (impl FnMut() + Send),
         ended: impl Future<Output = ()> + Send,
     ) -> Verdict {
-        let limit_ms = context.instance.limits.handle_ms;
-        let limit = Duration::from_millis(limit_ms);
+        let limit = Duration::from_millis(context.instance.limits.handle_ms);
         // Check at least four times per time limit, so that an overdue call is detected soon.
-        let mut ticks =
-            time::interval((limit / 4).clamp(Duration::from_millis(1), Duration::from_millis(250)));
+        let period = (limit / 4).clamp(Duration::from_millis(1), Duration::from_millis(250));
+        let mut ticks = time::interval(period);
         ticks.set_missed_tick_behavior(time::MissedTickBehavior::Delay);
+
         let mut ended = pin!(ended);
         loop {
             tokio::select! {
@@ -76,12 +80,7 @@ impl Supervisor {
                         context.instance.refuse_calls();
                         return Verdict::Stop(context.spec.stop_grace(), reason);
                     }
-                    Signal::Ready => if let Some(ready) = self.ready.take() {
-                        self.start = None;
-                        context.mailbox.open();
-                        started();
-                        let _writer_gone = ready.send(());
-                    },
+                    Signal::Ready => self.on_ready(context, &mut *started),
                 },
                 order = orders.recv() => match order {
                     Some(TerminateOrder::Kill(reason)) => return Verdict::Kill(reason),
@@ -91,25 +90,54 @@ impl Supervisor {
                     }
                     None => return Verdict::Kill(ExitReason::Stopped),
                 },
-                _ = ticks.tick() => if self.ready.is_some() {
-                    if self.start.as_mut().is_some_and(ProgramStart::is_overdue) {
-                        let error = describe_timeout(context);
-                        return Verdict::Kill(ExitReason::NotStarted { error });
+                _ = ticks.tick() => {
+                    if let Some(reason) = self.check_timeouts(context) {
+                        return Verdict::Kill(reason);
                     }
-                } else if context.mailbox.is_overdue(limit) {
-                    return Verdict::Kill(ExitReason::OverTime { limit_ms });
-                } else if context.mailbox.is_idle() {
-                    // A call that begins at this moment is not overdue any sooner.
-                    ticks.reset_after(limit);
-                },
+
+                    // An idle program needs no check for a whole `limit`, because even a call that
+                    // begins right now cannot be overdue any sooner.
+                    if self.has_started() && context.mailbox.is_idle() {
+                        ticks.reset_after(limit);
+                    }
+                }
             }
         }
+    }
+
+    /// Completes the start, and lets messages flow to the program.
+    fn on_ready(&mut self, context: RunContext<'_>, started: impl FnOnce()) {
+        let Some(ready) = self.ready.take() else { return };
+
+        self.start = None;
+        context.mailbox.open();
+        started();
+
+        // Not every program has a writer that waits for this.
+        let _ = ready.send(());
+    }
+
+    /// Returns the exit reason if the start or the oldest call has taken too long.
+    fn check_timeouts(&mut self, context: RunContext<'_>) -> Option<ExitReason> {
+        if self.has_started() {
+            let limit_ms = context.instance.limits.handle_ms;
+            if context.mailbox.is_overdue(Duration::from_millis(limit_ms)) {
+                return Some(ExitReason::OverTime { limit_ms });
+            }
+        } else if let Some(start) = &mut self.start
+            && start.is_overdue()
+        {
+            return Some(ExitReason::NotStarted { error: describe_timeout(context) });
+        }
+
+        None
     }
 }
 
 /// Waits for an order to kill an instance that is stopping gracefully, and returns the exit reason.
 pub(crate) async fn wait_for_kill_order(orders: &mut mpsc::Receiver<TerminateOrder>) -> ExitReason {
     let start = time::Instant::now();
+
     loop {
         match orders.recv().await {
             Some(TerminateOrder::Stop(_)) => {}
@@ -149,6 +177,7 @@ pub(crate) fn classify_early_exit(reason: ExitReason, log: &InstanceLog) -> Exit
     const WRONG_ARCHITECTURE_MESSAGE: &str = "exec format error";
 
     let ExitReason::Exited { code } = reason else { return reason };
+
     let last_line = log.last_lines().pop();
     let is_wrong_architecture = last_line
         .as_ref()
@@ -156,6 +185,7 @@ pub(crate) fn classify_early_exit(reason: ExitReason, log: &InstanceLog) -> Exit
     if !matches!(code, 126 | 127) && !is_wrong_architecture {
         return reason;
     }
+
     let error = last_line.unwrap_or_else(|| "a program that it starts is missing".to_owned());
     ExitReason::CannotRun { error }
 }
@@ -163,6 +193,7 @@ pub(crate) fn classify_early_exit(reason: ExitReason, log: &InstanceLog) -> Exit
 /// Describes a program that did not start in time, and the remedies.
 fn describe_timeout(context: RunContext<'_>) -> String {
     let limit = Duration::from_millis(context.instance.limits.start_ms);
+
     if !context.spec.reads_input() {
         let address = match context.spec.runtime {
             Runtime::Project(_) => "0.0.0.0 in its container",
@@ -171,12 +202,14 @@ fn describe_timeout(context: RunContext<'_>) -> String {
         let expectations = context.instance.ports().iter().map(|port| {
             port.local.expectation(&format!("port {} of {address}", port.own_number()))
         });
+
         return format!(
             "it did not {} within {limit:?}; it gets the number as PORT, and may be given longer \
              (`--start-timeout`, `limits.start_ms`)",
             expectations.collect::<Vec<_>>().join(" and ")
         );
     }
+
     format!(
         "it did not answer `initialize` within {limit:?}; it has to flush its output after each \
          line, and may be given longer (`--start-timeout`, `limits.start_ms`)"

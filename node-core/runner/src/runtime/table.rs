@@ -1,4 +1,7 @@
 //! Table of the instances on this node, sharded by name to avoid a global lock.
+//!
+//! Every call looks up its instance here. An agent may have several instances at a time, for
+//! example while the previous instance is still stopping; their epochs tell them apart.
 
 use std::sync::{
     Arc,
@@ -11,6 +14,7 @@ use parking_lot::RwLock;
 use super::agent::RunningAgent;
 use crate::sharded::{NameMap, Sharded};
 
+/// Instances on this node, by the names of their agents.
 #[derive(Debug, Default)]
 pub(crate) struct InstanceTable(Sharded<InstanceShard>);
 
@@ -34,36 +38,39 @@ pub(crate) enum InstanceLookup {
 
 impl InstanceTable {
     pub(crate) fn find(&self, name: &Name, epoch: Epoch) -> InstanceLookup {
-        let instances = self.0.shard_for(name).instances.read();
-        let Some(instances) = instances.get(name) else { return InstanceLookup::Missing };
-        instances
-            .iter()
-            .find(|agent| agent.instance.epoch == epoch)
-            .map_or(InstanceLookup::OtherEpoch, |agent| InstanceLookup::Found(Arc::clone(agent)))
+        let shard = self.0.shard_for(name).instances.read();
+        let Some(instances) = shard.get(name) else { return InstanceLookup::Missing };
+
+        match instances.iter().find(|agent| agent.instance.epoch == epoch) {
+            Some(agent) => InstanceLookup::Found(Arc::clone(agent)),
+            None => InstanceLookup::OtherEpoch,
+        }
     }
 
     /// Adds an instance. Fails with the highest known epoch if the table already has an instance of
     /// the agent with the same or a higher epoch.
     pub(crate) fn add(&self, agent: Arc<RunningAgent>) -> Result<(), Epoch> {
         let instance = &agent.instance;
-        let mut instances = self.0.shard_for(&instance.name).instances.write();
-        let instances = instances.entry(instance.name.clone()).or_default();
-        match instances.iter().map(|other| other.instance.epoch).max() {
-            Some(latest) if latest >= instance.epoch => Err(latest),
-            Some(_) | None => {
-                instances.push(agent);
-                Ok(())
-            }
+        let mut shard = self.0.shard_for(&instance.name).instances.write();
+        let instances = shard.entry(instance.name.clone()).or_default();
+
+        if let Some(latest) = instances.iter().map(|other| other.instance.epoch).max()
+            && latest >= instance.epoch
+        {
+            return Err(latest);
         }
+
+        instances.push(agent);
+        Ok(())
     }
 
     pub(crate) fn remove(&self, name: &Name, epoch: Epoch) {
         let mut shard = self.0.shard_for(name).instances.write();
-        if let Some(instances) = shard.get_mut(name) {
-            instances.retain(|agent| agent.instance.epoch != epoch);
-            if instances.is_empty() {
-                shard.remove(name);
-            }
+        let Some(instances) = shard.get_mut(name) else { return };
+
+        instances.retain(|agent| agent.instance.epoch != epoch);
+        if instances.is_empty() {
+            shard.remove(name);
         }
     }
 
@@ -74,25 +81,27 @@ impl InstanceTable {
     }
 
     pub(crate) fn all(&self) -> Vec<Arc<RunningAgent>> {
-        let instances_of = |shard: &InstanceShard| -> Vec<_> {
+        let mut agents = Vec::new();
+        for shard in self.0.iter() {
             let instances = shard.instances.read();
-            instances.values().flatten().map(Arc::clone).collect()
-        };
-        self.0.iter().flat_map(instances_of).collect()
+            agents.extend(instances.values().flatten().map(Arc::clone));
+        }
+        agents
     }
 
     /// Waits until the stopping instances that use any of the fixed port numbers in `ports` have
     /// ended.
     pub(crate) async fn ports_released(&self, ports: &[Port]) {
-        if ports.iter().all(|port| port.number.is_none()) {
+        let fixed_numbers: Vec<u16> = ports.iter().filter_map(|port| port.number).collect();
+        if fixed_numbers.is_empty() {
             return;
         }
+
         for agent in self.all() {
             let instance = &agent.instance;
-            let numbers = instance.ports().iter().map(|port| Some(port.local.number));
-            let mut conflicts =
-                numbers.filter(|number| ports.iter().any(|port| port.number == *number));
-            if instance.is_stopping() && conflicts.next().is_some() {
+            let has_conflict =
+                instance.ports().iter().any(|port| fixed_numbers.contains(&port.local.number));
+            if has_conflict && instance.is_stopping() {
                 instance.ended().await;
             }
         }

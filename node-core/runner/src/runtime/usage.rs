@@ -1,4 +1,8 @@
 //! Resource usage of process groups: resident memory and CPU time.
+//!
+//! The samples feed the metrics of agents and jobs, and the enforcement of memory limits. Each
+//! system has its own source: `/proc` on Linux, the process list on macOS, and job objects on
+//! Windows.
 
 #[cfg(target_os = "linux")]
 mod members;
@@ -34,20 +38,21 @@ pub(crate) struct GroupUsage {
 /// Returns the resource usage of each of `groups`, without processes that left their group.
 #[cfg(target_os = "linux")]
 pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, GroupUsage>> {
-    use std::fs;
-
     let mut usages: BTreeMap<i32, GroupUsage> = BTreeMap::new();
     for process in members::find(groups)? {
-        let read = |file: &str| fs::read_to_string(format!("/proc/{process}/{file}"));
-        // Skips a process that has ended meanwhile.
-        let Ok(stat) = read("stat") else { continue };
-        let group = tree::state_in_stat(&stat).map(|(_, _, group)| group);
-        let Some(group) = group.filter(|group| groups.contains(group)) else { continue };
-        let Ok(status) = read("status") else { continue };
+        // A process whose files cannot be read has ended meanwhile.
+        let Some(stat) = read_proc(process, "stat") else { continue };
+        let Some(tree::ProcessStat { group, .. }) = tree::state_in_stat(&stat) else { continue };
+        if !groups.contains(&group) {
+            continue;
+        }
+        let Some(status) = read_proc(process, "status") else { continue };
+
         let usage = usages.entry(group).or_default();
         usage.kib += resident_in_status(&status);
         usage.cpu = proc::cpu_in_stat(&stat).map(|cpu| cpu + usage.cpu.unwrap_or_default());
     }
+
     Ok(usages)
 }
 
@@ -63,10 +68,13 @@ pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, Gr
 pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, GroupUsage>> {
     use super::process::tree::ProcessTree;
 
-    let trees = groups.iter().filter_map(|id| Some((*id, ProcessTree::of(*id)?)));
-    trees
-        .map(|(id, tree)| Ok((id, GroupUsage { kib: tree.resident_kib()?, cpu: tree.cpu() })))
-        .collect()
+    let mut usages = BTreeMap::new();
+    for &id in groups {
+        if let Some(tree) = ProcessTree::of(id) {
+            usages.insert(id, GroupUsage { kib: tree.resident_kib()?, cpu: tree.cpu() });
+        }
+    }
+    Ok(usages)
 }
 
 /// Returns the resident KiB of a process group, with shared pages counted once; `None` for a single
@@ -74,17 +82,31 @@ pub(crate) fn group_usage(groups: &BTreeSet<i32>) -> io::Result<BTreeMap<i32, Gr
 /// GiB.
 #[cfg(target_os = "linux")]
 pub(crate) fn deduplicated_resident_kib(group: i32) -> Option<u64> {
-    use std::fs;
+    let members = tree::members(group).ok()?;
+    if members.len() <= 1 {
+        return None;
+    }
 
-    let members = tree::members(group).ok().filter(|members| members.len() > 1)?;
-    let kib = |process: i32| {
-        let read = |file: &str| fs::read_to_string(format!("/proc/{process}/{file}"));
-        // `Pss` divides shared pages among their processes. It is unreadable for processes of other
-        // users, which count with their full resident size.
-        let share = read("smaps_rollup").ok().and_then(|shares| kib_in(&shares, "Pss:"));
-        share.unwrap_or_else(|| read("status").map_or(0, |status| resident_in_status(&status)))
-    };
-    Some(members.into_iter().map(kib).sum())
+    Some(members.into_iter().map(proportional_kib).sum())
+}
+
+/// Returns the resident KiB of a process, with each shared page divided among its processes.
+#[cfg(target_os = "linux")]
+fn proportional_kib(process: i32) -> u64 {
+    if let Some(rollup) = read_proc(process, "smaps_rollup")
+        && let Some(kib) = kib_in(&rollup, "Pss:")
+    {
+        return kib;
+    }
+
+    // `Pss` is unreadable for processes of other users, which count with their full resident size.
+    read_proc(process, "status").map_or(0, |status| resident_in_status(&status))
+}
+
+/// Reads a file in the `/proc` folder of a process.
+#[cfg(target_os = "linux")]
+fn read_proc(process: i32, file: &str) -> Option<String> {
+    std::fs::read_to_string(format!("/proc/{process}/{file}")).ok()
 }
 
 /// Returns `None`, because the system does not report shared pages.

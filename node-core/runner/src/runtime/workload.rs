@@ -1,4 +1,6 @@
-//! Processes or containers of a started instance, as snapshots and commands reach them.
+//! Handle to the processes or containers of a started instance.
+//!
+//! Snapshots use it to pause the instance, and `covey exec` to run a command beside it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -28,8 +30,8 @@ pub(crate) trait ContainerGroup: Debug + Send + Sync {
     /// Returns the paths in the data folder to which services may write.
     fn data_paths(&self) -> BTreeSet<String>;
 
-    /// Pauses the containers that write to other data paths than the `idle` ones. After an error,
-    /// none is paused.
+    /// Pauses the containers that write to any data path that is not in `idle`. After an error, no
+    /// container is paused.
     fn pause<'a>(&'a self, idle: &'a BTreeSet<String>) -> BoxFuture<'a, Result<(), String>>;
 
     /// Ends the pause. Fails if a container has run during it.
@@ -60,5 +62,5 @@ pub(crate) trait ContainerGroup: Debug + Send + Sync {
 /// Command that starts when it is awaited, and yields its last output.
 pub(crate) type PreparedExec = BoxFuture<'static, Result<ExecOutput, ProgramStartError>>;
 
-/// Reason for the refusal of a command that names a service of another kind of agent.
+/// Error text for a command that names a service, although its agent is not a stack.
 pub(crate) const NO_SERVICES: &str = "the agent is no stack, and has no services";

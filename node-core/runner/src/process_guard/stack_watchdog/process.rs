@@ -1,10 +1,14 @@
-//! Main loop of the watchdog.
+//! Main loop of the watchdog, the helper process that stops stacks when their leases end.
+//!
+//! The loop has two phases. While the node lives, it follows the node's renewals. Afterwards, it
+//! enforces the last leases until the watchdog of a new node takes over. Each request to the engine
+//! runs on another thread, so that a slow engine does not delay the checks.
 
 use std::{
     fs::{File, TryLockError},
     io::{self, BufRead as _},
     path::Path,
-    sync::mpsc::{self, Receiver, RecvTimeoutError},
+    sync::mpsc::{self, Receiver, RecvTimeoutError, SyncSender},
     thread::{self, Scope},
     time::{Duration, Instant},
 };
@@ -16,7 +20,7 @@ use crate::process_guard::unix::post;
 
 /// Interval of the checks. Timers do not count the time for which the computer sleeps.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
-/// Silence from which a node counts as hanging, so that it will not end a pause.
+/// Silence after which a node counts as hanging. Such a node would leave its containers paused.
 const THAW_AFTER: Duration = Duration::from_secs(5);
 /// Pause before a request is repeated.
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
@@ -28,13 +32,12 @@ pub(in crate::process_guard) fn run(folder: &Path) -> io::Result<()> {
     let lock = File::open(folder)?;
     let (sender, renewals) = mpsc::sync_channel(1);
     // The thread is detached, and ends when the input does.
-    drop(thread::spawn(move || {
-        let lines = io::stdin().lock().lines().map_while(Result::ok);
-        lines.filter_map(|line| serde_json::from_str(&line).ok()).try_for_each(|it| sender.send(it))
-    }));
+    drop(thread::spawn(move || read_renewals(&sender)));
 
     thread::scope(|scope| {
         let mut last = follow_node(scope, &lock, &renewals);
+
+        // The node has ended, possibly in the middle of a snapshot.
         let _unlocked = lock.unlock();
         thaw(scope, &last);
 
@@ -46,26 +49,42 @@ pub(in crate::process_guard) fn run(folder: &Path) -> io::Result<()> {
             thread::sleep(CHECK_INTERVAL);
         }
     });
+
     Ok(())
+}
+
+/// Forwards the renewals from the standard input, and skips lines that cannot be parsed.
+fn read_renewals(sender: &SyncSender<Renewal>) {
+    for line in io::stdin().lock().lines().map_while(Result::ok) {
+        let Ok(renewal) = serde_json::from_str(&line) else { continue };
+        if sender.send(renewal).is_err() {
+            return;
+        }
+    }
 }
 
 /// Watches the stacks until the node has ended, and returns its last renewal.
 fn follow_node<'a>(scope: &'a Scope<'a, '_>, lock: &File, renewals: &Receiver<Renewal>) -> Renewal {
     let mut last = Renewal::default();
     let mut is_thawed = false;
+
     loop {
         match renewals.recv_timeout(CHECK_INTERVAL) {
             Ok(renewal) => {
+                // The lock tells the watchdog of the previous node that it may end.
                 if renewal.is_decided && !last.is_decided {
                     let _unsupported = lock.lock_shared();
                 }
-                (last, is_thawed) = (renewal, false);
+
+                last = renewal;
+                is_thawed = false;
             }
             Err(RecvTimeoutError::Timeout) => {
                 if !is_thawed && clock::uptime() > last.at + THAW_AFTER {
                     is_thawed = true;
                     thaw(scope, &last);
                 }
+
                 stop_expired(scope, &mut last);
             }
             Err(RecvTimeoutError::Disconnected) => return last,
@@ -73,6 +92,7 @@ fn follow_node<'a>(scope: &'a Scope<'a, '_>, lock: &File, renewals: &Receiver<Re
     }
 }
 
+/// Returns `true` if the watchdog of a later node holds the lock.
 fn has_successor(lock: &File) -> bool {
     let is_taken = matches!(lock.try_lock(), Err(TryLockError::WouldBlock));
     let _unlocked = lock.unlock();
@@ -98,11 +118,13 @@ fn thaw<'a>(scope: &'a Scope<'a, '_>, renewal: &Renewal) {
 fn stop_expired<'a>(scope: &'a Scope<'a, '_>, renewal: &mut Renewal) {
     let now = clock::uptime();
     for WatchedStack { socket, containers, marker, stop } in &mut renewal.stacks {
-        let Some((_, grace)) = stop.take_if(|(at, _)| *at <= now) else { continue };
+        // Taking the lease out ensures that the stack is stopped only once.
+        let Some((_, grace)) = stop.take_if(|(lease_end, _)| *lease_end <= now) else { continue };
 
         // A disk that hangs may be the reason for the silence, and must not delay the stop.
         let marker = marker.clone();
         scope.spawn(move || drop(File::create(marker)));
+
         for id in &*containers {
             let (socket, id) = (socket.clone(), id.clone());
             scope.spawn(move || stop_container(&socket, &id, grace));
@@ -110,9 +132,12 @@ fn stop_expired<'a>(scope: &'a Scope<'a, '_>, renewal: &mut Renewal) {
     }
 }
 
+/// Stops a container, and retries for a while if its engine does not respond.
 fn stop_container(socket: &Path, id: &str, grace: Duration) {
     let start = Instant::now();
     let action = format!("stop?t={}", grace.as_secs());
+
+    // A paused container could not react to the signal to stop.
     let _not_paused = post(socket, id, "unpause");
     while post(socket, id, &action).is_err() && start.elapsed() < RETRY_TIME {
         thread::sleep(RETRY_INTERVAL);

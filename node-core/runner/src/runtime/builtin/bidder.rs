@@ -1,4 +1,8 @@
 //! Builtin agent that bids in auctions, limited by its valuation of the lot and by its balance.
+//!
+//! The method `value` tells the bidder what a lot is worth. An auction then calls `auction.bid`.
+//! With sealed bids, the answer is only a *commitment*, a hash that hides the amount, and the
+//! bidder reveals the bid when the auction calls `auction.open`.
 
 use std::collections::BTreeMap;
 
@@ -9,8 +13,11 @@ use covey_types::{Credits, account::Account, agent::AgentState, ids::hex};
 use parking_lot::Mutex;
 use serde::Deserialize;
 
-use super::{invalid, parse};
-use crate::LocalCallError;
+use super::{invalid, no_method, parse};
+use crate::{call::LocalCallError, node_api::NodeApiError};
+
+/// Response of a bidder that makes no bid.
+const PASS: &str = r#"{"pass":true}"#;
 
 /// State of a bidder. The amounts and nonces of sealed bids are not exported, because a snapshot
 /// would reveal them.
@@ -18,8 +25,16 @@ use crate::LocalCallError;
 pub(crate) struct Bidder {
     /// Valuations by lot.
     values: Mutex<BTreeMap<String, Credits>>,
-    /// Amount and nonce of each sealed bid, by auction.
-    sealed_bids: Mutex<BTreeMap<u64, (Credits, [u8; 32])>>,
+    /// Sealed bids by the number of their auction.
+    sealed_bids: Mutex<BTreeMap<u64, SealedBid>>,
+}
+
+/// Bid to which the bidder has committed itself.
+#[derive(Clone, Copy, Debug)]
+struct SealedBid {
+    amount: Credits,
+    /// Random bytes that keep others from guessing the amount from the commitment.
+    nonce: [u8; 32],
 }
 
 /// Request of an auction; see `docs/market.md`.
@@ -65,10 +80,7 @@ impl Bidder {
             }
             "auction.bid" => self.bid(&parse(params)?),
             "auction.open" => self.reveal(&parse(params)?),
-            _ => Err(LocalCallError::agent(
-                LocalCallError::METHOD_NOT_FOUND,
-                format!("there is no method {method:?}"),
-            )),
+            _ => Err(no_method(method)),
         }
     }
 
@@ -84,10 +96,11 @@ impl Bidder {
     fn bid(&self, request: &BidderRequest) -> Result<Bytes, LocalCallError> {
         let BidderRequest { auction, you } = request;
         let max_bid = self.valuation(auction).get().min(you.balance);
+
         let response = match auction.kind.as_str() {
-            "english" => match auction.min_bid.filter(|bid| bid.get() <= max_bid) {
-                Some(bid) => format!(r#"{{"bid":{bid}}}"#),
-                None => PASS.to_owned(),
+            "english" => match auction.min_bid {
+                Some(bid) if bid.get() <= max_bid => format!(r#"{{"bid":{bid}}}"#),
+                _ => PASS.to_owned(),
             },
             "dutch" if max_bid > 0 => format!(r#"{{"accept":{max_bid}}}"#),
             // First price: the winner pays its own bid, so a quarter of the value stays as profit.
@@ -96,33 +109,37 @@ impl Bidder {
             "vickrey" => self.seal(auction.auction, &you.account, max_bid)?,
             _ => PASS.to_owned(),
         };
+
         Ok(Bytes::from(response))
     }
 
     /// Returns a response with the commitment to a bid, and stores the amount and the nonce to
     /// reveal them later.
     fn seal(&self, auction: u64, account: &Account, amount: u64) -> Result<String, LocalCallError> {
-        let to_call_error =
-            |error: &dyn std::fmt::Display| LocalCallError::agent(-32_000, error.to_string());
-        let amount = Credits::new(amount).map_err(|error| to_call_error(&error))?;
+        let amount = Credits::new(amount).map_err(|error| failed(&error))?;
         if amount.is_zero() {
             return Ok(PASS.to_owned());
         }
-        let nonce = entropy::bytes().map_err(|error| to_call_error(&error))?;
+
+        let new_bid =
+            SealedBid { amount, nonce: entropy::bytes().map_err(|error| failed(&error))? };
         let mut sealed_bids = self.sealed_bids.lock();
         if sealed_bids.len() >= Self::MAX_SEALED_BIDS {
             sealed_bids.pop_first();
         }
+
         // A repeated request gets the same commitment.
-        let (amount, nonce) = *sealed_bids.entry(auction).or_insert((amount, nonce));
-        let commitment = commitment(auction, account, amount, &nonce);
+        let bid = *sealed_bids.entry(auction).or_insert(new_bid);
+        let commitment = commitment(auction, account, bid.amount, &bid.nonce);
         Ok(format!(r#"{{"commit":"{}"}}"#, hex(&commitment)))
     }
 
     fn reveal(&self, request: &BidderRequest) -> Result<Bytes, LocalCallError> {
         let sealed_bid = self.sealed_bids.lock().get(&request.auction.auction).copied();
-        let (amount, nonce) = sealed_bid
-            .ok_or_else(|| invalid("there is no sealed bid for this auction".to_owned()))?;
+        let Some(SealedBid { amount, nonce }) = sealed_bid else {
+            return Err(invalid("there is no sealed bid for this auction".to_owned()));
+        };
+
         Ok(Bytes::from(format!(r#"{{"amount":{amount},"nonce":"{}"}}"#, hex(&nonce))))
     }
 
@@ -132,7 +149,9 @@ impl Bidder {
     }
 }
 
-const PASS: &str = r#"{"pass":true}"#;
+fn failed(error: &dyn std::fmt::Display) -> LocalCallError {
+    LocalCallError::agent(NodeApiError::FAILED, error.to_string())
+}
 
 #[cfg(test)]
 mod tests {

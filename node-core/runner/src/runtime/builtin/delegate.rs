@@ -1,4 +1,8 @@
 //! Builtin agent that takes part in sessions and decides by the load of its machine.
+//!
+//! A *session* is one run of a protocol in which several participants reach a common result, such
+//! as a vote. The delegate has a simple answer to every step of these protocols, so that sessions
+//! can be tried without writing a program.
 
 use std::{collections::BTreeMap, thread};
 
@@ -10,7 +14,7 @@ use serde::{
 use serde_json::{Value, json};
 
 use super::{no_method, parse};
-use crate::call::LocalCallError;
+use crate::{call::LocalCallError, node_api::NodeApiError};
 
 /// Request of a session, reduced to the field that matters here.
 #[derive(Deserialize)]
@@ -36,6 +40,7 @@ struct DelegateAnswers {
 /// Answers a request of a session.
 pub(super) fn answer(method: &str, params: &Bytes) -> Result<Bytes, LocalCallError> {
     let load = load_percent().ok_or_else(unknown_load)?;
+
     let response = match method {
         "session.vote" => vote(&body::<DelegateOptions>(params)?.options, load),
         "session.weigh" => json!({ "vote": 100 - load, "reason": describe_load(load) }),
@@ -50,6 +55,7 @@ pub(super) fn answer(method: &str, params: &Bytes) -> Result<Bytes, LocalCallErr
         "session.ended" => Value::Null,
         _ => return Err(no_method(method)),
     };
+
     Ok(response.to_string().into())
 }
 
@@ -68,12 +74,12 @@ fn vote(options: &[String], load: u64) -> Value {
 
 /// Demands the idle share of every resource, and at least one unit.
 fn demand(resources: BTreeMap<String, u64>, load: u64) -> Value {
-    let idle_share = |available: u64| {
+    let mut demands = BTreeMap::new();
+    for (name, available) in resources {
         let idle_share = u128::from(available) * u128::from(100 - load) / 100;
-        u64::try_from(idle_share).unwrap_or(available).max(1)
-    };
-    let demands: BTreeMap<_, _> =
-        resources.into_iter().map(|(name, available)| (name, idle_share(available))).collect();
+        demands.insert(name, u64::try_from(idle_share).unwrap_or(available).max(1));
+    }
+
     json!({ "demands": demands })
 }
 
@@ -84,7 +90,7 @@ fn judge(answers: BTreeMap<String, IgnoredAny>, load: u64) -> Value {
 }
 
 fn unknown_load() -> LocalCallError {
-    LocalCallError::agent(-32_000, "the load of its machine is unknown".to_owned())
+    LocalCallError::agent(NodeApiError::FAILED, "the load of its machine is unknown".to_owned())
 }
 
 fn describe_load(load: u64) -> String {
@@ -96,6 +102,7 @@ fn describe_load(load: u64) -> String {
 fn load_percent() -> Option<u64> {
     let processors = thread::available_parallelism().map_or(1, usize::from);
     let total_load = sysinfo::System::load_average().ok()?.one * 100.0;
+
     let percent = rounded(total_load) / u64::try_from(processors).unwrap_or(u64::MAX).max(1);
     Some(percent.min(100))
 }

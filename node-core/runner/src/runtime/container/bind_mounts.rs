@@ -1,4 +1,7 @@
-//! Edits of mounts after which a service would start empty.
+//! Detects changes to the mounts of a stack after which a service would start without its files.
+//!
+//! The node runs these checks before an update from the project `old` to the project `new`. Each
+//! check returns a message for the person who asked for the update.
 //!
 //! People move folders themselves and then change the path, so only the files show a mistake, such
 //! as a compose file with relative paths that is applied from another folder.
@@ -42,6 +45,8 @@ pub(crate) async fn abandoned_folder(old: &Project, new: &Project) -> Option<Str
         for text in &service.volumes {
             let mount = Mount::parse(text);
             let Some(UnprotectedPlace::Path(folder)) = old.local_place(mount) else { continue };
+
+            // The files stay reachable if the folder, or a folder above it, is still mounted.
             let Some(mounts) = later_mounts(old, new, name) else { continue };
             if mounts.iter().any(|later| Path::new(&folder).starts_with(later.source)) {
                 continue;
@@ -52,9 +57,11 @@ pub(crate) async fn abandoned_folder(old: &Project, new: &Project) -> Option<Str
             let starts_empty = if let Some(later) = later {
                 later.source.starts_with('/') && !is_filled(later.source).await
             } else {
+                // Without a mount, the service gets a new volume if its image declares one there.
                 let image = service.image_reference();
                 new.services.contains_key(name) && declares_volume(&image, target).await
             };
+
             if starts_empty && is_filled(source).await {
                 return Some(format!(
                     "the service {name} would find {target} empty, because its files are in \
@@ -64,6 +71,7 @@ pub(crate) async fn abandoned_folder(old: &Project, new: &Project) -> Option<Str
             }
         }
     }
+
     None
 }
 
@@ -76,31 +84,37 @@ pub(crate) async fn covered_files(
 ) -> Option<String> {
     let engine = Engine::find().await.ok()?;
     let containers: Vec<RunningContainer> = engine.get("/containers/json").await.ok()?;
-    let is_known = |source: &str| {
-        let mut mounts = old.services.values().flat_map(|service| &service.volumes);
-        mounts.any(|text| Mount::parse(text).source == source)
-    };
 
     for container in &containers {
         let Some(name) = container.service_of(instances) else { continue };
         let Some(service) = new.services.get(name) else { continue };
+
         for text in &service.volumes {
             let Mount { source, target, is_read_only, .. } = Mount::parse(text);
             let is_empty =
-                new.is_data_volume(source) || source.starts_with('/') && !is_filled(source).await;
-            if is_empty
-                && !is_read_only
-                && !is_known(source)
-                && let Some(remedy) =
-                    container.remedy_for_files_at(&engine, Path::new(target)).await
-            {
+                new.is_data_volume(source) || (source.starts_with('/') && !is_filled(source).await);
+            if !is_empty || is_read_only || mounts_source(old, source) {
+                continue;
+            }
+
+            if let Some(remedy) = container.remedy_for_files_at(&engine, Path::new(target)).await {
                 return Some(format!(
                     "the mount of {source} would hide what the service {name} has at {target}: {remedy}"
                 ));
             }
         }
     }
+
     None
+}
+
+/// Returns `true` if any service of `project` mounts `source`.
+fn mounts_source(project: &Project, source: &str) -> bool {
+    project
+        .services
+        .values()
+        .flat_map(|service| &service.volumes)
+        .any(|text| Mount::parse(text).source == source)
 }
 
 impl RunningContainer {
@@ -108,12 +122,17 @@ impl RunningContainer {
     fn service_of(&self, instances: &[Name]) -> Option<&String> {
         let labels = self.labels.as_ref()?;
         let agent = labels.get("covey.agent")?;
-        labels.get("covey.service").filter(|_| instances.iter().any(|name| name.as_str() == agent))
+        if !instances.iter().any(|name| name.as_str() == agent) {
+            return None;
+        }
+
+        labels.get("covey.service")
     }
 
     /// Tells how to keep the written files below `target`; `None` if there are none, or if they are
     /// a whole mount, whose replacement is checked elsewhere.
     async fn remedy_for_files_at(&self, engine: &Engine, target: &Path) -> Option<&'static str> {
+        // If `target` lies within mounts, its files are in the innermost of them.
         let mounts = self.mounts.as_deref().unwrap_or_default();
         let outer = mounts
             .iter()
@@ -123,19 +142,25 @@ impl RunningContainer {
             let folder = source.join(target.strip_prefix(destination).ok()?);
             let is_covered =
                 destination != target && source.is_absolute() && is_filled(folder.to_str()?).await;
-            return is_covered.then_some("first mount it at another path, and copy the files");
+            if !is_covered {
+                return None;
+            }
+            return Some("first mount it at another path, and copy the files");
         }
 
+        // Otherwise the files are in the container's own file system.
         let written = engine.written_paths(&self.id).await.ok()?;
         let folder = target.strip_prefix("/").ok()?;
-        written.iter().any(|path| path != folder && path.starts_with(folder)).then_some(
-            "stop the agent, download its leftover files, repeat this change, and copy them in",
-        )
+        let is_covered = written.iter().any(|path| path != folder && path.starts_with(folder));
+        if !is_covered {
+            return None;
+        }
+        Some("stop the agent, download its leftover files, repeat this change, and copy them in")
     }
 }
 
-/// Returns `true` unless `path` is missing or an empty folder. The folder of a database is often
-/// closed to the node. Blocks.
+/// Returns `true` unless `path` is missing or an empty folder. An unreadable folder counts as
+/// having files, because the node often may not read the folder of a database. Blocks.
 pub(super) fn has_files(path: &Path) -> bool {
     match fs::read_dir(path) {
         Ok(mut entries) => entries.next().is_some(),
@@ -143,26 +168,37 @@ pub(super) fn has_files(path: &Path) -> bool {
     }
 }
 
+/// Runs `has_files` on a blocking thread.
 async fn is_filled(path: &str) -> bool {
     let path = path.to_owned();
     spawn_blocking(move || has_files(Path::new(&path))).await.unwrap_or(true)
 }
 
-/// Returns the mounts of a service in `new`, or else those of all new services, one of which may
-/// be the same under another name; `None` if there is no such service.
+/// Returns the mounts that `service` has in `new`; `None` if the service has no successor.
 fn later_mounts<'a>(old: &Project, new: &'a Project, service: &str) -> Option<Vec<Mount<'a>>> {
-    let is_gone = !new.services.contains_key(service);
-    let is_same = |name: &str| name == service || is_gone && !old.services.contains_key(name);
-    let mut services = new.services.iter().filter(|(name, _)| is_same(name)).peekable();
-    services.peek()?;
-    Some(services.flat_map(|(_, later)| &later.volumes).map(|text| Mount::parse(text)).collect())
+    if let Some(later) = new.services.get(service) {
+        return Some(later.volumes.iter().map(|text| Mount::parse(text)).collect());
+    }
+
+    // The service may have been renamed, so any added service could be its successor.
+    let mut has_added_service = false;
+    let mut mounts = Vec::new();
+    for (name, later) in &new.services {
+        if !old.services.contains_key(name) {
+            has_added_service = true;
+            mounts.extend(later.volumes.iter().map(|text| Mount::parse(text)));
+        }
+    }
+
+    if has_added_service { Some(mounts) } else { None }
 }
 
 /// Returns `true` if the engine has an image, and the image declares a volume at `path`.
 async fn declares_volume(image: &str, path: &str) -> bool {
     let Ok(engine) = Engine::find().await else { return false };
-    let image: Value = engine.get(&format!("/images/{image}/json")).await.unwrap_or_default();
-    let volumes = image.pointer("/Config/Volumes").and_then(Value::as_object);
+    let description: Value = engine.get(&format!("/images/{image}/json")).await.unwrap_or_default();
+    let volumes = description.pointer("/Config/Volumes").and_then(Value::as_object);
+
     volumes.is_some_and(|volumes| volumes.keys().any(|key| Path::new(key) == Path::new(path)))
 }
 

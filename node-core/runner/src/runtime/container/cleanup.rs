@@ -1,8 +1,9 @@
 //! Removal of the containers and networks of ended instances.
 //!
-//! The files that a container wrote outside of its volumes become leftovers first. That can take
-//! minutes, so it happens in the background. The engine keeps the containers until then, and the
-//! next process of the node finds them by their labels.
+//! The files that a container wrote outside of its volumes are first saved as *leftovers*, which a
+//! person can still fetch. That can take minutes, so ended instances wait in a queue for a
+//! background task. The engine keeps the containers until then, and after a restart the node finds
+//! them again by their labels.
 
 use std::{collections::BTreeMap, io, sync::Arc};
 
@@ -43,32 +44,37 @@ struct OwnContainer {
 }
 
 /// Kills the containers that earlier processes of this node left behind, except those of recorded
-/// stacks, and queues them. After one success, further calls do nothing.
+/// stacks, and queues them for removal. After one success, further calls do nothing.
 pub(super) async fn sweep(ended: &EndedInstances, node: NodeId) -> Result<(), ProgramStartError> {
-    let end_all = || async move {
-        let engine = Engine::find().await?;
-        let mut instances = BTreeMap::<_, Vec<String>>::new();
-        for container in engine.containers_of(node).await? {
-            if ended.stacks.has_container(&container.id) {
-                continue;
-            }
-            if let Some(instance) = container.instance() {
-                engine.end(&container.id, Instant::now() + ENGINE_RESTART_TIMEOUT).await?;
-                instances.entry(instance).or_default().push(container.id);
-            } else {
-                engine.clear(&container.id).await?;
-            }
-        }
-        if let Err(error) = engine.clear_networks(node).await {
-            tracing::warn!(%error, "cannot remove the networks of earlier processes");
+    ended.swept.get_or_try_init(|| end_orphans(ended, node)).await?;
+    Ok(())
+}
+
+async fn end_orphans(ended: &EndedInstances, node: NodeId) -> Result<(), ProgramStartError> {
+    let engine = Engine::find().await?;
+
+    let mut instances = BTreeMap::<_, Vec<String>>::new();
+    for container in engine.containers_of(node).await? {
+        if ended.stacks.has_container(&container.id) {
+            continue;
         }
 
-        for ((agent, _), ids) in instances {
-            ended.push_containers(&agent, ids);
+        if let Some(instance) = container.instance() {
+            engine.end(&container.id, Instant::now() + ENGINE_RESTART_TIMEOUT).await?;
+            instances.entry(instance).or_default().push(container.id);
+        } else {
+            // A helper container of the node has no files worth keeping.
+            engine.clear(&container.id).await?;
         }
-        Ok::<_, ProgramStartError>(())
-    };
-    ended.swept.get_or_try_init(end_all).await?;
+    }
+
+    if let Err(error) = engine.clear_networks(node).await {
+        tracing::warn!(%error, "cannot remove the networks of earlier processes");
+    }
+
+    for ((agent, _), ids) in instances {
+        ended.push_containers(&agent, ids);
+    }
     Ok(())
 }
 
@@ -80,7 +86,9 @@ pub(super) async fn retire_stack(
 ) -> Result<(), EngineError> {
     let mut ids = Vec::new();
     for container in engine.containers_of(programs.node).await? {
-        if container.instance().is_some_and(|(owner, _)| owner == *agent) {
+        if let Some((owner, _)) = container.instance()
+            && owner == *agent
+        {
             engine.end(&container.id, Instant::now() + ENGINE_RESTART_TIMEOUT).await?;
             ids.push(container.id);
         }
@@ -105,11 +113,12 @@ pub(super) async fn free_name(
     {
         let path = format!("/containers/{0}/rename?name=covey-ended-{0:.12}", container.id);
         match engine.call(Method::POST, &path, None).await {
-            // The engine renames no container that it is removing.
+            // The engine refuses to rename a container while it is removing it.
             Err(_) if Instant::now() < deadline => sleep(RETRY_INTERVAL).await,
             result => return result.map(drop),
         }
     }
+
     Ok(())
 }
 
@@ -123,9 +132,11 @@ pub(super) async fn make_way(
     for name in ended.unconfirmed() {
         engine.end(&name, deadline).await?;
     }
+
     while ended.count(agent) >= MAX_ENDED_INSTANCES && Instant::now() < deadline {
         sleep(RETRY_INTERVAL).await;
     }
+
     Ok(())
 }
 
@@ -136,6 +147,7 @@ pub(crate) async fn run(ended: Arc<EndedInstances>, node: NodeId, leftovers: Lef
         tracing::debug!(?error, "containers of earlier processes are not ended yet");
     }
 
+    // Once this task holds the only reference, the host is gone.
     while Arc::strong_count(&ended) > 1 {
         let Ok(instance) = timeout(CHECK_INTERVAL, ended.first()).await else { continue };
         let Ok(engine) = Engine::find().await else {
@@ -147,21 +159,25 @@ pub(crate) async fn run(ended: Arc<EndedInstances>, node: NodeId, leftovers: Lef
         if let Err(error) = &result {
             tracing::warn!(agent = %instance.agent, %error, "the ended containers are kept");
         }
-        let is_repeated = result.is_err() && !has_ended(&engine, &instance).await;
-        ended.finish_first(is_repeated);
-        if is_repeated {
+
+        // If the engine works and the containers have ended, a failed removal is not repeated.
+        // The containers then stay until the next start of the node.
+        let should_retry = result.is_err() && !has_ended(&engine, &instance).await;
+        ended.finish_first(should_retry);
+        if should_retry {
             sleep(CHECK_INTERVAL).await;
         }
     }
 }
 
-/// Returns `true` if the engine answers, and runs no container of an instance.
+/// Returns `true` if the engine answers, and no container of `instance` still runs.
 async fn has_ended(engine: &Engine, instance: &EndedInstance) -> bool {
     for name in &instance.unconfirmed {
         if !engine.has_ended(name).await {
             return false;
         }
     }
+
     engine.answers().await
 }
 
@@ -175,24 +191,25 @@ async fn remove(
     for name in &instance.unconfirmed {
         engine.end(name, Instant::now() + CHECK_INTERVAL).await.map_err(io::Error::other)?;
     }
-    let mut containers = engine.containers_of(node).await.map_err(io::Error::other)?;
-    let whole = instance.epoch.map(|epoch| (instance.agent.clone(), epoch));
-    containers.retain(|it| {
-        instance.containers.contains(&it.id) || whole.is_some() && it.instance() == whole
-    });
 
+    let mut containers = engine.containers_of(node).await.map_err(io::Error::other)?;
+    containers.retain(|container| container.belongs_to(instance));
+
+    // The files are collected in a draft folder, which an interrupted attempt may have left.
     remove_draft(leftovers).await?;
     let result = set_aside(engine, &instance.agent, &containers, leftovers).await;
     remove_draft(leftovers).await?;
     result.inspect_err(|error| leftovers.record_failure(&instance.agent, error))?;
 
-    // Podman removes no container before those that share its network.
+    // Podman refuses to remove a container while others share its network. The first pass
+    // therefore ignores failures, and the second pass removes the rest.
     for container in &containers {
         let _tried_again = engine.remove_keeping_volumes(&container.id).await;
     }
     for container in &containers {
         engine.remove_keeping_volumes(&container.id).await.map_err(io::Error::other)?;
     }
+
     engine.clear_networks(node).await.map_err(io::Error::other)
 }
 
@@ -204,23 +221,32 @@ async fn set_aside(
     leftovers: &Leftovers,
 ) -> io::Result<()> {
     let draft = leftovers.draft_path();
+    // Creation time of a container that has written files, if any has.
     let mut created = None;
+
     for container in containers {
         let service = container.labels.get("covey.service").unwrap_or(&container.id);
-        if engine.copy_written_files(&container.id, draft.join(service)).await? > 0 {
+        let copied = engine.copy_written_files(&container.id, draft.join(service)).await?;
+        if copied > 0 {
             created = Some(container.created);
         }
     }
     let Some(created) = created else { return Ok(()) };
 
     let ran_s = (clock::wall().0 / 1_000).saturating_sub(created);
-    let (leftovers, origin) = (leftovers.clone(), LeftoverOrigin::Agent(agent.clone()));
-    let add = move || {
+    let leftovers = leftovers.clone();
+    let origin = LeftoverOrigin::Agent(agent.clone());
+
+    // The copy must be durable, because the containers are removed next.
+    spawn_blocking(move || -> io::Result<()> {
         folder::sync(&draft)?;
         leftovers.add(&draft, &origin, ran_s)?;
-        draft.parent().map_or(Ok(()), folder::sync)
-    };
-    spawn_blocking(add).await?
+        if let Some(parent) = draft.parent() {
+            folder::sync(parent)?;
+        }
+        Ok(())
+    })
+    .await?
 }
 
 async fn remove_draft(leftovers: &Leftovers) -> io::Result<()> {
@@ -235,20 +261,32 @@ impl OwnContainer {
         let epoch = Epoch(self.labels.get("covey.epoch")?.parse().ok()?);
         Some((agent, epoch))
     }
+
+    /// Returns `true` if `ended` lists this container, or has its agent and its epoch.
+    fn belongs_to(&self, ended: &EndedInstance) -> bool {
+        if ended.containers.contains(&self.id) {
+            return true;
+        }
+
+        let Some((agent, epoch)) = self.instance() else { return false };
+        agent == ended.agent && Some(epoch) == ended.epoch
+    }
 }
 
 impl Engine {
     /// Kills a container, if it runs. Tries at least once, and again until `deadline`.
     pub(super) async fn end(&self, name: &str, deadline: Instant) -> Result<(), EngineError> {
         loop {
-            // A hanging engine costs a timeout for each request, so it gets no further one.
-            if !matches!(self.kill(name).await, Err(EngineError::NoResponse(_))) {
+            // Each request to a hanging engine costs a timeout, so the others are then skipped.
+            let is_hanging = matches!(self.kill(name).await, Err(EngineError::NoResponse(_)));
+            if !is_hanging {
                 if self.has_ended(name).await {
                     return Ok(());
                 }
-                // Some engines end no paused container.
+                // Some engines cannot kill a paused container.
                 let _not_paused = self.resume(name).await;
             }
+
             if Instant::now() >= deadline {
                 return Err(no_response(format!("the container {name} does not end")));
             }
@@ -256,7 +294,8 @@ impl Engine {
         }
     }
 
-    /// Removes a container, if it exists. Its anonymous volumes may be those of an adopted stack.
+    /// Removes a container, if it exists. Its anonymous volumes stay, because they may hold the
+    /// data of a stack that was adopted from Compose.
     async fn remove_keeping_volumes(&self, id: &str) -> Result<(), EngineError> {
         match self.call(Method::DELETE, &format!("/containers/{id}?force=true"), None).await {
             Ok(_) | Err(EngineError::Missing(_)) => Ok(()),

@@ -1,5 +1,9 @@
 //! Projects that Compose runs in the engine, and the steps that hand them to Covey and back.
 //!
+//! An *adoption* turns a project of Docker Compose into a stack of Covey: `listing` and
+//! `description` read its containers, `switch` stops them, and `parking` keeps copies of them. A
+//! *release* is the way back.
+//!
 //! Every step that changes something can be repeated, because a node repeats it after a power loss.
 //!
 //! # Not here
@@ -36,16 +40,21 @@ impl ComposeEngine {
     ///
     /// There is no engine, or the node may not use it. The message has the remedy.
     pub async fn find() -> io::Result<Self> {
-        Engine::find().await.map(Self).map_err(|error| {
-            let text = ExitReason::from(error).to_string();
-            io::Error::other(text.trim_start_matches("cannot run: "))
-        })
+        match Engine::find().await {
+            Ok(engine) => Ok(Self(engine)),
+            Err(error) => {
+                // The prefix is meant for the start of an agent, and does not fit here.
+                let text = ExitReason::from(error).to_string();
+                Err(io::Error::other(text.trim_start_matches("cannot run: ")))
+            }
+        }
     }
 
     /// Returns the time at which a container last started; `None` if the engine does not tell.
     pub async fn start_time(&self, container: &str) -> Option<Wall> {
-        let started_ns = self.0.find_container(container).await.ok()??.started_ns()?;
-        u64::try_from(started_ns / 1_000_000).ok().map(Wall)
+        let Ok(Some(found)) = self.0.find_container(container).await else { return None };
+        let started_ms = found.started_ns()? / 1_000_000;
+        u64::try_from(started_ms).ok().map(Wall)
     }
 
     /// Waits until a container starts or is removed, at most for some seconds.

@@ -1,6 +1,10 @@
 //! Stacks without an instance: after a restart of the node, or between two versions.
+//!
+//! The containers of such a *detached* stack keep running while nothing supervises them. The node
+//! knows them from the stack's record on the disk. It either attaches a new instance to them, or
+//! stops them with the functions here.
 
-use std::{sync::Arc, time::Duration};
+use std::time::Duration;
 
 use covey_os::task::TaskSet;
 use covey_types::{Name, agent::LogStream};
@@ -28,21 +32,24 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// Returns the stacks to which the node can attach, and marks the others as ended.
 pub(crate) async fn running(stacks: &StackTable) -> Vec<Name> {
-    let check = |record: Arc<StackRecord>| async move {
-        let name = &record.spec.name;
-        if !stacks.has_ended(name).await
-            && timeout(SEARCH_TIMEOUT, is_up(&record)).await == Ok(true)
-        {
-            return Some(name.clone());
-        }
-        stacks.mark_ended(name).await;
-        None
-    };
-    let checks: Vec<_> = stacks.all().into_iter().map(check).collect();
+    let records = stacks.all();
+    let checks: Vec<_> = records.iter().map(|record| check_stack(stacks, record)).collect();
     join_all(checks).await.into_iter().flatten().collect()
 }
 
-/// Returns `true` if a container runs, or if all were stopped on purpose since the computer's start.
+/// Returns the name of a stack to which the node can attach, or else marks the stack as ended.
+async fn check_stack(stacks: &StackTable, record: &StackRecord) -> Option<Name> {
+    let name = &record.spec.name;
+    if !stacks.has_ended(name).await && timeout(SEARCH_TIMEOUT, is_up(record)).await == Ok(true) {
+        return Some(name.clone());
+    }
+
+    tracing::debug!(agent = %name, "the stack was not found running; marking it as ended");
+    stacks.mark_ended(name).await;
+    None
+}
+
+/// Returns `true` if a container runs, or if all were stopped on purpose since the last boot.
 async fn is_up(record: &StackRecord) -> bool {
     let engine = Engine { socket: record.socket.clone(), connections: TaskSet::default() };
     for service in record.services.values() {
@@ -50,6 +57,7 @@ async fn is_up(record: &StackRecord) -> bool {
             return true;
         }
     }
+
     record.boot.is_some() && record.services.values().all(|service| service.halt.is_some())
 }
 
@@ -76,14 +84,19 @@ pub(super) async fn stop_services(
     log: &InstanceLog,
 ) -> Result<(), EngineError> {
     let Some(project) = record.project() else { return Ok(()) };
+
     for stage in project.stages().into_iter().rev() {
         let stops: Vec<_> =
             stage.into_iter().map(|name| stop_service(engine, stacks, record, name, log)).collect();
-        join_all(stops).await.into_iter().collect::<Result<(), _>>()?;
+        for result in join_all(stops).await {
+            result?;
+        }
     }
+
     Ok(())
 }
 
+/// Stops the container of the service `name`, and copies its unread output to the log.
 async fn stop_service(
     engine: &Engine,
     stacks: &StackTable,
@@ -91,13 +104,15 @@ async fn stop_service(
     name: &str,
     log: &InstanceLog,
 ) -> Result<(), EngineError> {
-    let service = record.project().and_then(|project| project.services.get(name));
-    let Some((service, entry)) = service.zip(record.services.get(name)) else { return Ok(()) };
+    let Some(project) = record.project() else { return Ok(()) };
+    let Some(service) = project.services.get(name) else { return Ok(()) };
+    let Some(entry) = record.services.get(name) else { return Ok(()) };
     let Some(found) = engine.find_container(&entry.id).await? else { return Ok(()) };
     let log = log.masking(&found.secrets(&service.secrets)).for_service(name);
 
     let container = InstanceContainer::new(engine, &entry.id);
     if found.is_running() {
+        // The node may have ended while the container was paused for a snapshot.
         let _not_paused = engine.resume(&entry.id).await;
         container.stop(service.stop_grace()).await;
         engine.end(&entry.id, Instant::now() + ENGINE_RESTART_TIMEOUT).await?;

@@ -38,6 +38,7 @@ pub(super) const NODE_LABEL: &str = "covey.node";
 #[derive(Clone, Debug)]
 pub(super) struct Engine {
     pub(super) socket: PathBuf,
+    /// Tasks that drive the connections. Each request has its own connection.
     pub(super) connections: TaskSet,
 }
 
@@ -74,7 +75,7 @@ pub(super) struct ContainerState {
     pub(super) oom_killed: bool,
 }
 
-/// Sockets in a user's runtime folder: that of Podman, and that of rootless Docker.
+/// Sockets of Podman and of rootless Docker, in a user's runtime folder.
 const USER_SOCKETS: [&str; 2] = ["podman/podman.sock", "docker.sock"];
 /// Sockets of engines that run as root.
 const SYSTEM_SOCKETS: [&str; 2] = ["/run/podman/podman.sock", "/var/run/docker.sock"];
@@ -100,14 +101,18 @@ impl Engine {
     /// an engine that was started later is found.
     pub(super) async fn find() -> Result<Self, ProgramStartError> {
         let host = env::var("DOCKER_HOST").unwrap_or_default();
-        let folder = env::var_os("XDG_RUNTIME_DIR");
+        let runtime_folder = env::var_os("XDG_RUNTIME_DIR");
+        let candidates =
+            sockets(&host, runtime_folder.as_deref()).map_err(ProgramStartError::CannotRun)?;
+
         let mut failures = Vec::new();
-        for socket in sockets(&host, folder.as_deref()).map_err(ProgramStartError::CannotRun)? {
+        for socket in candidates {
             match connect(&socket).await {
                 Ok(_answers) => return Ok(Self { socket, connections: TaskSet::default() }),
                 Err(error) => failures.push((socket, error)),
             }
         }
+
         Err(ProgramStartError::CannotRun(describe_failures(&failures)))
     }
 
@@ -130,9 +135,11 @@ impl Engine {
             && let Some(id) = holder_of_name(error)
             && matches!(self.state(id).await, Err(EngineError::Missing(_)))
         {
+            tracing::info!(container = name, "removing the remains of an interrupted creation");
             self.call(Method::DELETE, &format!("/containers/{id}"), None).await?;
             return self.call(Method::POST, &path, Some(request)).await.map(drop);
         }
+
         result.map(drop)
     }
 
@@ -140,12 +147,15 @@ impl Engine {
         self.call(Method::POST, &format!("/containers/{name}/start"), None).await.map(drop)
     }
 
-    /// Requests a graceful stop; the engine kills the container after `grace`, in whole seconds.
+    /// Requests a graceful stop. The engine kills the container after `grace`, which is rounded up
+    /// to whole seconds.
     pub(super) async fn stop(&self, name: &str, grace: Duration) -> Result<(), EngineError> {
         let seconds = grace.as_secs() + u64::from(grace.subsec_nanos() > 0);
         let path = format!("/containers/{name}/stop?t={seconds}");
-        let request = timeout(grace + REQUEST_TIMEOUT, self.request(Method::POST, &path, None));
-        request.await.map_err(no_response)?.map(drop)
+
+        let request = self.request(Method::POST, &path, None);
+        timeout(grace + REQUEST_TIMEOUT, request).await.map_err(no_response)??;
+        Ok(())
     }
 
     /// Freezes all processes of a container.
@@ -200,11 +210,15 @@ impl Engine {
     pub(super) async fn usage(&self, name: &str) -> Result<GroupUsage, EngineError> {
         let path = format!("/containers/{name}/stats?stream=false&one-shot=true");
         let stats: Value = self.get(&path).await?;
+
         let number = |pointer: &str| stats.pointer(pointer).and_then(Value::as_u64);
-        let used_bytes = number("/memory_stats/usage");
-        let used_bytes = used_bytes.ok_or_else(|| no_response("the memory usage is missing"))?;
+        let Some(used_bytes) = number("/memory_stats/usage") else {
+            return Err(no_response("the memory usage is missing"));
+        };
+        // The counter has the first name with cgroups v2, and the second with cgroups v1.
         let cached_bytes = number("/memory_stats/stats/inactive_file")
             .or_else(|| number("/memory_stats/stats/total_inactive_file"));
+
         Ok(GroupUsage {
             kib: used_bytes.saturating_sub(cached_bytes.unwrap_or(0)) / 1_024,
             cpu: number("/cpu_stats/cpu_usage/total_usage").map(Duration::from_nanos),
@@ -291,32 +305,46 @@ impl Engine {
         let stream = connect(&self.socket).await.map_err(no_response)?;
         let (mut sender, connection) =
             http1::handshake(TokioIo::new(stream)).await.map_err(no_response)?;
+
         // The result is ignored, because a failure of the connection also fails its request.
         self.connections.spawn(async move {
             let _reported = connection.await;
         });
+
         let request = request.header(HOST, "localhost").body(body).map_err(no_response)?;
         let response = sender.send_request(request).await.map_err(no_response)?;
+
+        // `Not Modified` means that a container is already started or stopped, as requested.
         let status = response.status();
         if status.is_success() || status == StatusCode::NOT_MODIFIED {
             return Ok(response);
         }
+
         let error_body = read(response).await?;
-        let error = serde_json::from_slice::<Value>(&error_body).ok();
-        let message = error.as_ref().and_then(|error| error.get("message")?.as_str());
-        let message = message.map_or_else(|| format!("status {status}"), str::to_owned);
-        Err(match status {
-            StatusCode::NOT_FOUND => EngineError::Missing(message),
-            _ => EngineError::Reported(message),
-        })
+        Err(response_error(status, &error_body))
     }
 }
 
-/// Returns the filter for the objects of a node: the URL-encoded form of `{"label":["LABEL=NODE"]}`.
+/// Returns the error for a response with a failure status, with the engine's message if it has one.
+fn response_error(status: StatusCode, body: &[u8]) -> EngineError {
+    let details: Value = serde_json::from_slice(body).unwrap_or_default();
+    let message = match details.get("message").and_then(Value::as_str) {
+        Some(message) => message.to_owned(),
+        None => format!("status {status}"),
+    };
+
+    match status {
+        StatusCode::NOT_FOUND => EngineError::Missing(message),
+        _ => EngineError::Reported(message),
+    }
+}
+
+/// Returns the filter for the objects of a node: `{"label":["LABEL=NODE"]}`, URL-encoded.
 pub(super) fn node_filter(node: NodeId) -> String {
     format!("%7B%22label%22%3A%5B%22{NODE_LABEL}%3D{node}%22%5D%7D")
 }
 
+/// Reads the whole body of a response, up to `MAX_RESPONSE_LEN` bytes.
 pub(super) async fn read(response: Response<Incoming>) -> Result<Bytes, EngineError> {
     let body = Limited::new(response.into_body(), MAX_RESPONSE_LEN).collect().await;
     Ok(body.map_err(no_response)?.to_bytes())
@@ -326,7 +354,8 @@ pub(super) fn no_response(error: impl Display) -> EngineError {
     EngineError::NoResponse(error.to_string())
 }
 
-/// Returns the sockets at which an engine may answer: that of `DOCKER_HOST`, or the usual ones.
+/// Returns the sockets at which an engine may answer. `host` is the value of `DOCKER_HOST`, which
+/// replaces the usual sockets unless it is empty.
 fn sockets(host: &str, runtime_folder: Option<&OsStr>) -> Result<Vec<PathBuf>, String> {
     if let Some(socket) = host.strip_prefix("unix://") {
         return Ok(vec![socket.into()]);
@@ -337,28 +366,38 @@ fn sockets(host: &str, runtime_folder: Option<&OsStr>) -> Result<Vec<PathBuf>, S
              `unix://` and the path of a socket, or to nothing"
         ));
     }
-    let user_sockets = runtime_folder
-        .into_iter()
-        .flat_map(|folder| USER_SOCKETS.map(|socket| Path::new(folder).join(socket)));
+
+    let mut candidates: Vec<PathBuf> = Vec::new();
+    if let Some(folder) = runtime_folder {
+        candidates.extend(USER_SOCKETS.map(|socket| Path::new(folder).join(socket)));
+    }
     #[cfg(target_os = "macos")]
-    let user_sockets = user_sockets.chain(crate::macos::engines::sockets());
-    Ok(user_sockets.chain(SYSTEM_SOCKETS.map(PathBuf::from)).collect())
+    candidates.extend(crate::macos::engines::sockets());
+    candidates.extend(SYSTEM_SOCKETS.map(PathBuf::from));
+
+    Ok(candidates)
 }
 
 /// Describes why no socket accepted a connection, with the remedy.
 fn describe_failures(failures: &[(PathBuf, io::Error)]) -> String {
-    // Podman's socket for root is closed to users even if nobody has enabled it.
-    let is_closed_docker = |(socket, error): &(PathBuf, io::Error)| {
+    let causes = failures
+        .iter()
+        .map(|(socket, error)| format!("{}: {error}", socket.display()))
+        .collect::<Vec<_>>()
+        .join("; ");
+
+    // Only Docker counts here, because Podman's socket for root denies access to users even if
+    // nobody has enabled it.
+    let is_docker_denied = failures.iter().any(|(socket, error)| {
         socket.ends_with("docker.sock") && error.kind() == io::ErrorKind::PermissionDenied
-    };
-    let causes = failures.iter().map(|(socket, error)| format!("{}: {error}", socket.display()));
-    let causes = causes.collect::<Vec<_>>().join("; ");
-    if failures.iter().any(is_closed_docker) {
+    });
+    if is_docker_denied {
         return format!(
             "the user who runs Covey may not use Docker; add that user to the group docker, as \
              with `sudo usermod -aG docker USER`, and restart the computer ({causes})"
         );
     }
+
     format!(
         "there is no container engine on this computer; install Podman or Docker, or start it, as \
          with `{START_COMMAND}` ({causes})"
@@ -367,8 +406,7 @@ fn describe_failures(failures: &[(PathBuf, io::Error)]) -> String {
 
 impl From<EngineError> for ProgramStartError {
     fn from(error: EngineError) -> Self {
-        let is_port_taken =
-            |text: &str| PORT_TAKEN_PATTERNS.iter().any(|pattern| text.contains(pattern));
+        // A refusal would happen again, but a taken port or a silent engine may be temporary.
         match error {
             EngineError::Missing(mut text) | EngineError::Reported(mut text)
                 if !is_port_taken(&text) =>
@@ -383,13 +421,18 @@ impl From<EngineError> for ProgramStartError {
     }
 }
 
+fn is_port_taken(error: &str) -> bool {
+    PORT_TAKEN_PATTERNS.iter().any(|pattern| error.contains(pattern))
+}
+
 /// Returns the id in Podman's error for a container name that is taken.
 fn holder_of_name(error: &str) -> Option<&str> {
     const ID_LEN: usize = 64;
 
     let (_, rest) = error.split_once("is already in use by ")?;
     let id = rest.trim_start_matches('"').get(..ID_LEN)?;
-    id.bytes().all(|byte| byte.is_ascii_hexdigit()).then_some(id)
+    let is_id = id.bytes().all(|byte| byte.is_ascii_hexdigit());
+    if is_id { Some(id) } else { None }
 }
 
 #[cfg(test)]

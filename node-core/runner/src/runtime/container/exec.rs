@@ -1,4 +1,8 @@
-//! Command of a person in a container, by the exec API of Docker and Podman.
+//! Runs a person's command in a container, through the exec API of Docker and Podman.
+//!
+//! The command is first created, and then started on a connection that carries its input and
+//! output. The API has no way to end a command. Each command therefore gets a random *mark* in its
+//! environment, by which a second command can find and kill its processes.
 
 use std::{future::pending, io, time::Duration};
 
@@ -45,7 +49,8 @@ const STDERR: u8 = 2;
 impl InstanceContainer {
     /// Runs a command until its end, or until `output` is closed. Returns the last output.
     ///
-    /// The command starts under a read lock of `gate`, which keeps pauses away.
+    /// The command starts under a read lock of `gate`, so that no snapshot pauses the container
+    /// meanwhile.
     pub(crate) async fn exec(
         &self,
         gate: &RwLock<()>,
@@ -56,16 +61,7 @@ impl InstanceContainer {
         let nonce = entropy::bytes::<8>().map_err(|error| io::Error::other(error.to_string()))?;
         let mark = format!("{MARK_VARIABLE}={}", hex(&nonce));
         let has_terminal = command.terminal.is_some();
-        let terminal_type = has_terminal.then(|| format!("TERM={}", ExecCommand::TERMINAL_TYPE));
-        let variables: Vec<&String> = terminal_type.iter().chain([&mark]).collect();
-        let request = json!({
-            "Cmd": command.words_or_shell(),
-            "Env": variables,
-            "Tty": has_terminal,
-            "AttachStdin": true,
-            "AttachStdout": true,
-            "AttachStderr": true,
-        });
+        let request = exec_request(command, &mark);
 
         let not_paused = gate.read().await;
         let id = self.create_exec(&request).await?;
@@ -81,6 +77,8 @@ impl InstanceContainer {
             while let Some(size) = copy_input(&mut input, &mut writer).await {
                 self.resize(&id, size).await;
             }
+
+            // The command may keep writing after its input has ended.
             input.close();
             let _closed_already = writer.shutdown().await;
             pending::<()>().await;
@@ -92,18 +90,25 @@ impl InstanceContainer {
                 copy_frames(reader, output).await
             }
         };
+
         let is_complete = tokio::select! {
-            // An engine resets the connection of a command that has ended with unread input.
-            result = read => result.err().is_none_or(|error| error.kind() == io::ErrorKind::ConnectionReset),
+            result = read => match result {
+                Ok(()) => true,
+                // An engine resets the connection of a command that has ended with unread input.
+                Err(error) => error.kind() == io::ErrorKind::ConnectionReset,
+            },
             () = write => false,
             () = output.closed() => false,
         };
         if is_complete && let Some(status) = self.exit_status(&id).await {
             return Ok(ExecOutput::Exit { status });
         }
+
+        // The reader has left or the connection broke, so the command may still be running.
         if let Err(error) = self.kill_marked(&mark).await {
             tracing::debug!(container = %self.name, %error, "cannot end a command");
         }
+
         Ok(ExecOutput::aborted("the container has ended, or its engine was lost"))
     }
 
@@ -111,7 +116,7 @@ impl InstanceContainer {
     async fn create_exec(&self, request: &Value) -> Result<String, EngineError> {
         let path = format!("/containers/{}/exec", self.name);
         let deadline = Instant::now() + TIMEOUT;
-        let response = loop {
+        let body = loop {
             match self.engine.call(Method::POST, &path, Some(request)).await {
                 Err(EngineError::Reported(text))
                     if text.contains("paused") && Instant::now() < deadline => {}
@@ -119,9 +124,12 @@ impl InstanceContainer {
             }
             time::sleep(RETRY_INTERVAL).await;
         };
-        let response: Value = serde_json::from_slice(&response).map_err(no_response)?;
-        let id = response.get("Id").and_then(Value::as_str);
-        id.map(str::to_owned).ok_or_else(|| no_response("the command has no id"))
+
+        let response: Value = serde_json::from_slice(&body).map_err(no_response)?;
+        match response.get("Id").and_then(Value::as_str) {
+            Some(id) => Ok(id.to_owned()),
+            None => Err(no_response("the command has no id")),
+        }
     }
 
     /// Starts a command, and returns the connection that carries its streams. An HTTP client is of
@@ -138,14 +146,24 @@ impl InstanceContainer {
              Upgrade: tcp\r\nContent-Type: application/json\r\nContent-Length: {}\r\n\r\n{body}",
             body.len()
         );
+
         let (reader, mut writer) = connect(&self.engine.socket).await?.into_split();
         writer.write_all(request.as_bytes()).await?;
+
+        // Everything after the head of the response is output of the command.
         let mut reader = BufReader::new(reader);
         let mut head = String::new();
-        while !head.ends_with("\r\n\r\n") && reader.read_line(&mut head).await? > 0 {}
-        if matches!(head.split(' ').nth(1), Some("101" | "200")) {
+        while !head.ends_with("\r\n\r\n") {
+            if reader.read_line(&mut head).await? == 0 {
+                break;
+            }
+        }
+
+        let status_code = head.split(' ').nth(1);
+        if matches!(status_code, Some("101" | "200")) {
             return Ok((reader, writer));
         }
+
         let status = head.lines().next().unwrap_or_default();
         Err(io::Error::other(format!("the container engine refuses the command: {status}")))
     }
@@ -165,9 +183,11 @@ impl InstanceContainer {
             }
             time::sleep(RETRY_INTERVAL).await;
         }
+
         None
     }
 
+    /// Ends the processes in the container that have `mark` in their environment.
     async fn kill_marked(&self, mark: &str) -> Result<(), EngineError> {
         let id = self.create_exec(&json!({ "Cmd": ["sh", "-c", KILL_SCRIPT, mark] })).await?;
         let body = json!({ "Detach": true });
@@ -175,8 +195,27 @@ impl InstanceContainer {
     }
 }
 
-/// Copies the output of a command without a terminal. Each frame has the number of its stream, three
-/// zeros, its length in four bytes, and the output.
+/// Returns the request that creates `command`, with `mark` in its environment.
+fn exec_request(command: &ExecCommand, mark: &str) -> Value {
+    let has_terminal = command.terminal.is_some();
+    let mut variables = Vec::new();
+    if has_terminal {
+        variables.push(format!("TERM={}", ExecCommand::TERMINAL_TYPE));
+    }
+    variables.push(mark.to_owned());
+
+    json!({
+        "Cmd": command.words_or_shell(),
+        "Env": variables,
+        "Tty": has_terminal,
+        "AttachStdin": true,
+        "AttachStdout": true,
+        "AttachStderr": true,
+    })
+}
+
+/// Copies the output of a command without a terminal. Each frame has the number of its stream,
+/// three zeros, its length in four bytes, and the output.
 async fn copy_frames(
     mut reader: BufReader<OwnedReadHalf>,
     output: &mpsc::Sender<ExecOutput>,
@@ -185,11 +224,13 @@ async fn copy_frames(
         let [number, ..] = reader.read_u32().await?.to_be_bytes();
         let length = reader.read_u32().await?;
         let stream = if number == STDERR { JobStream::Stderr } else { JobStream::Stdout };
+
         let mut frame = (&mut reader).take(length.into());
         copy_output(&mut frame, stream, output.clone()).await?;
         if frame.limit() > 0 {
             return Err(io::ErrorKind::UnexpectedEof.into());
         }
     }
+
     Ok(())
 }

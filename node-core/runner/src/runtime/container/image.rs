@@ -1,7 +1,9 @@
 //! Images in the engine of this computer: pins, pulls, newer images, copies and clean-up.
 //!
-//! An image that the engine has is used without a request to its registry. Each image that the node
-//! brings into the engine gets a tag of the node, its **mark**, and only marked images are removed.
+//! A **pin** is the digest and the id of the image for which a tag stood, so that an agent keeps
+//! its image when the tag moves. An image that the engine has is used without a request to its
+//! registry. Each image that the node brings into the engine gets an extra tag, its **mark**, and
+//! the node removes only marked images.
 
 mod local;
 mod login;

@@ -1,23 +1,26 @@
 //! Facts about an existing container, and the cause of its end.
+//!
+//! The supervisor of a service must tell a crash from a `docker stop` by a person. The state of a
+//! container looks the same in both cases, so this module also reads the engine's events.
 
 use std::{collections::BTreeMap, time::Duration};
 
 use chrono::DateTime;
 use covey_types::secret::{SecretName, SecretValue};
 use http_body_util::BodyExt as _;
-use hyper::Method;
+use hyper::{Method, body::Incoming};
 use serde::Deserialize;
 use tokio::time::{Instant, timeout_at};
 
 use super::engine::{Engine, EngineError};
 use crate::node_api::AgentSecrets;
 
-/// Time from the exit of a container until its engine reports that it has stopped it.
+/// Longest expected delay between the exit of a container and the engine's `stop` event.
 const EVENT_TIMEOUT: Duration = Duration::from_secs(1);
-/// The same time on a busy engine, once it has reported a signal.
+/// Longer delay that a busy engine is allowed once it has reported a signal to the container.
 const SIGNAL_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Part of the description of a container.
+/// The fields of `docker inspect` that the node needs.
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub(super) struct Inspection {
@@ -38,10 +41,12 @@ struct RunState {
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
 struct InspectedConfig {
+    /// Environment variables, each as `NAME=value`.
     env: Option<Vec<String>>,
     labels: Option<BTreeMap<String, String>>,
 }
 
+/// One line of the engine's stream of events.
 #[derive(Deserialize)]
 struct TimedEvent {
     #[serde(rename = "Action")]
@@ -64,15 +69,21 @@ impl Inspection {
         self.config.labels.as_ref()?.get(name).map(String::as_str)
     }
 
-    /// Returns the values that the container got for some secrets, which may have changed since.
+    /// Returns the values that the secrets `names` had when the container was created.
     pub(super) fn secrets(&self, names: &[SecretName]) -> AgentSecrets {
-        let with_value = |name: &SecretName| {
-            let mut variables =
-                self.config.env.iter().flatten().filter_map(|it| it.split_once('='));
-            let (_, value) = variables.find(|(variable, _)| *variable == name.variable())?;
-            Some((name.clone(), SecretValue::new(value.to_owned()).ok()?))
-        };
-        names.iter().filter_map(with_value).collect()
+        names.iter().filter_map(|name| Some((name.clone(), self.secret(name)?))).collect()
+    }
+
+    /// Reads the value of a secret from the environment of the container.
+    fn secret(&self, name: &SecretName) -> Option<SecretValue> {
+        for entry in self.config.env.as_ref()? {
+            if let Some((variable, value)) = entry.split_once('=')
+                && variable == name.variable()
+            {
+                return SecretValue::new(value.to_owned()).ok();
+            }
+        }
+        None
     }
 }
 
@@ -99,6 +110,7 @@ impl Engine {
             return true;
         }
 
+        // Otherwise the events since the last start decide. The filter is `{"container":["<id>"]}`.
         let started_ns = container.started_ns().unwrap_or(0);
         let filter = format!("%7B%22container%22%3A%5B%22{}%22%5D%7D", container.id);
         let path = format!("/events?since={}&filters={filter}", started_ns / 1_000_000_000);
@@ -107,30 +119,45 @@ impl Engine {
             return false;
         };
 
-        let start = Instant::now();
-        let mut deadline = start + EVENT_TIMEOUT;
-        let mut is_cleaned_up = false;
-        let (mut body, mut pending) = (response.into_body(), Vec::new());
-        while let Ok(Some(Ok(frame))) = timeout_at(deadline, body.frame()).await {
-            pending.extend(frame.into_data().unwrap_or_default());
-            while let Some(end) = pending.iter().position(|byte| *byte == b'\n') {
-                let event = serde_json::from_slice::<TimedEvent>(pending.drain(..=end).as_slice());
-                match event.ok().filter(|it| it.time_ns > started_ns).map(|it| it.action).as_deref()
-                {
-                    Some("stop") => return true,
-                    // Podman 4.3 often omits that event, but cleans up a second time after a stop.
-                    Some("cleanup") if is_cleaned_up => return true,
-                    Some("cleanup") => {
-                        (is_cleaned_up, deadline) = (true, Instant::now() + EVENT_TIMEOUT);
-                    }
-                    Some("die") if !description.is_null() && !is_cleaned_up => {
-                        deadline = start + SIGNAL_TIMEOUT;
-                    }
-                    Some("kill") => deadline = start + SIGNAL_TIMEOUT,
-                    Some(_) | None => {}
+        let is_podman = !description.is_null();
+        has_stop_event(response.into_body(), started_ns, is_podman).await
+    }
+}
+
+/// Returns `true` if the `events` of a container show a stop after `started_ns`.
+///
+/// The engine keeps the stream open, so the search ends at a deadline. Events that usually precede
+/// a stop move that deadline.
+async fn has_stop_event(mut events: Incoming, started_ns: i64, is_podman: bool) -> bool {
+    let start = Instant::now();
+    let mut deadline = start + EVENT_TIMEOUT;
+    let mut is_cleaned_up = false;
+    let mut pending: Vec<u8> = Vec::new();
+
+    while let Ok(Some(Ok(frame))) = timeout_at(deadline, events.frame()).await {
+        pending.extend(frame.into_data().unwrap_or_default());
+
+        while let Some(end) = pending.iter().position(|byte| *byte == b'\n') {
+            let line: Vec<u8> = pending.drain(..=end).collect();
+            let Ok(event) = serde_json::from_slice::<TimedEvent>(&line) else { continue };
+            if event.time_ns <= started_ns {
+                continue;
+            }
+
+            match event.action.as_str() {
+                "stop" => return true,
+                // Podman 4.3 often omits the `stop` event, but cleans up twice after a stop.
+                "cleanup" if is_cleaned_up => return true,
+                "cleanup" => {
+                    is_cleaned_up = true;
+                    deadline = Instant::now() + EVENT_TIMEOUT;
                 }
+                "die" if is_podman && !is_cleaned_up => deadline = start + SIGNAL_TIMEOUT,
+                "kill" => deadline = start + SIGNAL_TIMEOUT,
+                _ => {}
             }
         }
-        false
     }
+
+    false
 }

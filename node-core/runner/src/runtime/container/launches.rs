@@ -1,7 +1,7 @@
-//! Commands that an engine is launching in a container, as for `docker exec`.
+//! Waits for the commands that an engine is launching in a container, such as a `docker exec`.
 //!
-//! A pause must not fall into a launch. Docker 20.10 then waits for the frozen command, and can no
-//! longer resume the container.
+//! The node pauses containers for a snapshot, and must not do so in the middle of a launch.
+//! Docker 20.10 would wait for the frozen command, and could no longer resume the container.
 
 use std::{collections::BTreeSet, time::Duration};
 
@@ -18,7 +18,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// Interval between two checks of a launch.
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
-/// Part of the description of a container.
+/// The commands of a container, from its description.
 #[derive(Debug, Deserialize)]
 struct ExecList {
     #[serde(rename = "ExecIDs")]
@@ -52,13 +52,15 @@ impl Engine {
                 return Ok(());
             }
 
-            // A client creates a command, and starts it by a second request, or never.
+            // A client creates a command with one request and starts it with another, which may
+            // never come. A command that has not started by this time is no longer waited for.
             let start_by = Instant::now() + RETRY_INTERVAL;
             for id in ids.difference(settled) {
                 while Instant::now() < deadline && self.is_launching(id, start_by).await? {
                     sleep(POLL_INTERVAL).await;
                 }
             }
+
             if Instant::now() >= deadline {
                 return Err(EngineError::Reported("commands keep starting in it".to_owned()));
             }
@@ -66,9 +68,13 @@ impl Engine {
         }
     }
 
+    /// Returns `true` if the command `id` has no process yet, but is expected to get one.
     async fn is_launching(&self, id: &str, start_by: Instant) -> Result<bool, EngineError> {
         match self.get::<ExecState>(&format!("/exec/{id}/json")).await {
-            Ok(state) => Ok(state.pid == 0 && (state.running || Instant::now() < start_by)),
+            Ok(state) => {
+                let is_expected = state.running || Instant::now() < start_by;
+                Ok(state.pid == 0 && is_expected)
+            }
             Err(EngineError::Missing(_) | EngineError::Reported(_)) => Ok(false),
             Err(error @ EngineError::NoResponse(_)) => Err(error),
         }

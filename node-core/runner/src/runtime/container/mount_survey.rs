@@ -1,4 +1,8 @@
 //! Mounts and volumes of the engine, and checks of the disks and shares that stacks mount.
+//!
+//! When a compose file is applied, a [`MountSurvey`] shows where its volumes are, and which
+//! containers mount the same files. The checks find out whether a disk or a network share (NFS or
+//! SMB) that a stack requires is mounted on this computer.
 
 use std::{collections::BTreeMap, fs, io, path::Path};
 
@@ -11,7 +15,7 @@ use tokio::task::spawn_blocking;
 
 use super::engine::{Engine, EngineError};
 
-/// Containers, also stopped ones, and volumes of the engine.
+/// All containers of the engine, including stopped ones, and all its volumes.
 #[derive(Clone, Debug, Default)]
 pub struct MountSurvey {
     pub containers: Vec<SurveyedContainer>,
@@ -88,16 +92,18 @@ impl SurveyedVolume {
     ///
     /// Returns the name of the driver or file system, if the files are in no ordinary folder.
     pub fn folder(&self) -> Result<&str, &str> {
-        let option = |name: &str| Some(self.options.as_ref()?.get(name)?.as_str());
         if self.driver != "local" {
             return Err(&self.driver);
         }
 
-        match option("device") {
-            None => Ok(&self.mountpoint),
-            Some(device) if option("o").is_some_and(|text| text.contains("bind")) => Ok(device),
-            Some(device) => Err(option("type").unwrap_or(device)),
-        }
+        let Some(device) = self.option("device") else { return Ok(&self.mountpoint) };
+        let is_bind = self.option("o").is_some_and(|flags| flags.contains("bind"));
+        if is_bind { Ok(device) } else { Err(self.option("type").unwrap_or(device)) }
+    }
+
+    /// Returns an option of the volume's driver.
+    fn option(&self, name: &str) -> Option<&str> {
+        self.options.as_ref()?.get(name).map(String::as_str)
     }
 }
 
@@ -106,8 +112,8 @@ pub(crate) async fn check(requirement: &Requirement) -> Option<String> {
     if let Requirement::ShareVolume { name, address, is_created } = requirement {
         let engine = Engine::find().await.ok()?;
         return match engine.get::<SurveyedVolume>(&format!("/volumes/{name}")).await {
-            Ok(volume) => (volume.share().as_ref() != Some(address))
-                .then(|| format!("the volume {name} is not the share {address}")),
+            Ok(volume) if volume.share().as_ref() == Some(address) => None,
+            Ok(_) => Some(format!("the volume {name} is not the share {address}")),
             Err(EngineError::Missing(_)) if !is_created => {
                 Some(format!("there is no volume {name} for the share {address}"))
             }
@@ -119,37 +125,45 @@ pub(crate) async fn check(requirement: &Requirement) -> Option<String> {
     spawn_blocking(move || check_mounted(&requirement)).await.ok()?
 }
 
+/// Returns the cause if the mount table lacks the disk or share of a requirement. Blocks.
 fn check_mounted(requirement: &Requirement) -> Option<String> {
-    // Opening a folder triggers its automount; the table then shows the result.
-    let table_after_opening = |path: &str| {
-        drop(fs::read_dir(path));
-        MountTable::read()
-    };
+    match requirement {
+        Requirement::Disk { point, .. } => {
+            let is_mounted = mount_table_after_opening(point).has(Path::new(point));
+            if is_mounted { None } else { Some(format!("the disk at {point} is not mounted")) }
+        }
+        Requirement::Share { path, address } => {
+            let table = mount_table_after_opening(path);
+            let real_path = fs::canonicalize(path).unwrap_or_else(|_| path.into());
 
-    if let Requirement::Disk { point, .. } = requirement {
-        let is_mounted = table_after_opening(point).has(Path::new(point));
-        return (!is_mounted).then(|| format!("the disk at {point} is not mounted"));
+            match table.share_of(&real_path) {
+                Some(found) if found == *address => None,
+                Some(found) => Some(format!("{path} is the share {found}, not {address}")),
+                None => Some(format!("the share {address} is not mounted at {path}")),
+            }
+        }
+        _ => None,
     }
+}
 
-    let Requirement::Share { path, address } = requirement else { return None };
-    let table = table_after_opening(path);
-    match table.share_of(&fs::canonicalize(path).unwrap_or_else(|_| path.into())) {
-        Some(found) if found == *address => None,
-        Some(found) => Some(format!("{path} is the share {found}, not {address}")),
-        None => Some(format!("the share {address} is not mounted at {path}")),
-    }
+/// Opens the folder at `path` to trigger its automount, and then reads the mount table.
+fn mount_table_after_opening(path: &str) -> MountTable {
+    // The table shows whether the mount has succeeded.
+    let _ = fs::read_dir(path);
+    MountTable::read()
 }
 
 impl Engine {
     /// Creates the missing volumes that a project defines by `driver_opts`.
     pub(super) async fn create_share_volumes(&self, project: &Project) -> Result<(), EngineError> {
         for (name, record) in &project.mounts {
-            // Other options could bind any folder of the computer, unseen by its policy.
-            let options = record.driver_options.as_ref();
-            let Some(options) = options.filter(|options| MountRecord::share_in(options).is_some())
-            else {
+            let Some(options) = &record.driver_options else { continue };
+
+            // Only shares are created. Other options could bind any folder of the computer, and
+            // bypass its policy.
+            if MountRecord::share_in(options).is_none() {
                 continue;
-            };
+            }
 
             let present = self.call(Method::GET, &format!("/volumes/{name}"), None).await;
             if let Err(EngineError::Missing(_)) = present {

@@ -1,4 +1,8 @@
-//! Output of containers, as the engine sends it: frames of both streams, each with a timestamp.
+//! Copies the output of containers to the logs of their agents.
+//!
+//! The engine interleaves standard output and standard error as frames, each with a timestamp.
+//! A container can outlive the node, so a cursor records how much of its output has been logged,
+//! and the next request continues from there.
 
 use std::{fs::File, io::Write as _, path::PathBuf, sync::Arc};
 
@@ -19,7 +23,7 @@ use crate::{log::InstanceLog, runtime::output::UnfinishedLine};
 const HEAD_LEN: usize = 8;
 /// Number of the standard error stream.
 const STDERR: u8 = 2;
-/// Highest number of a stream: that of the errors of the engine itself.
+/// Highest stream number, which the engine uses for its own errors.
 const ENGINE_ERRORS: u8 = 3;
 /// Length from which output of a terminal is logged without waiting for the end of its line.
 const MAX_TERMINAL_LEN: usize = 64 << 10;
@@ -32,7 +36,9 @@ pub(super) struct OutputCursor {
     file: Option<PathBuf>,
 }
 
-/// Position in the output of a container. The timestamps of Podman 4 have only whole seconds.
+/// Position in the output of a container.
+///
+/// It counts frames within a second, because the timestamps of Podman 4 have only whole seconds.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 struct OutputPosition {
     /// Latest timestamp, in seconds since 1970.
@@ -48,12 +54,20 @@ struct ContainerOutput {
     stderr: UnfinishedLine,
     /// Bytes of the next frame that have arrived so far.
     pending: Vec<u8>,
-    /// `true` for the output of a terminal, which has lines in place of frames.
+    /// Whether the output is from a terminal, which has lines instead of frames; `None` until the
+    /// first byte arrives.
     is_terminal: Option<bool>,
     /// Position of the last decoded frame.
     position: OutputPosition,
     /// Position up to which the frames were logged before.
     logged: OutputPosition,
+}
+
+/// One piece of output from a single stream.
+struct LogFrame<'a> {
+    /// Number of the stream; zero for a terminal.
+    stream: u8,
+    payload: &'a [u8],
 }
 
 impl OutputCursor {
@@ -69,13 +83,14 @@ impl OutputCursor {
         *self.position.lock() = position;
         let Some(path) = self.file.clone() else { return };
 
-        // A text of fixed length replaces the last one in a single write.
-        let write = move || {
+        // An error is ignored, because at worst the next instance logs some lines again.
+        let _ = spawn_blocking(move || {
+            // The text is padded to a fixed length, so that a single write replaces the old text.
             let text = format!("{:64}", serde_json::to_string(&position)?);
             let mut file = File::options().write(true).create(true).truncate(false).open(path)?;
             file.write_all(text.as_bytes())
-        };
-        let _lines_may_repeat = spawn_blocking(write).await;
+        })
+        .await;
     }
 }
 
@@ -97,10 +112,13 @@ impl Engine {
         let options = "follow=true&stdout=true&stderr=true&timestamps=true&tail=all";
         let path = format!("/containers/{name}/logs?{options}&since={}", logged.second);
         let mut body = match self.request(Method::GET, &path, None).await {
+            // Some log drivers cannot be read. The call still lasts until the container ends.
             Err(EngineError::Reported(text)) if text.contains("log") && text.contains("driver") => {
                 log.write(LogStream::Host, format!("its output is not available: {text}"));
                 let path = format!("/containers/{name}/wait");
-                return read(self.request(Method::POST, &path, None).await?).await.map(drop);
+                let response = self.request(Method::POST, &path, None).await?;
+                read(response).await?;
+                return Ok(());
             }
             response => response?.into_body(),
         };
@@ -119,34 +137,47 @@ impl Engine {
 /// Returns the text of both streams in complete frames.
 pub(super) fn plain_text(mut frames: &[u8]) -> String {
     let mut text = Vec::new();
-    while let Some((_, output, rest)) = split_frame(frames) {
-        text.extend_from_slice(output);
+    while let Some((frame, rest)) = split_frame(frames) {
+        text.extend_from_slice(frame.payload);
         frames = rest;
     }
     String::from_utf8_lossy(&text).into_owned()
 }
 
-/// Returns the stream and the output of the first frame, and the rest; `None` if it is incomplete.
-fn split_frame(bytes: &[u8]) -> Option<(u8, &[u8], &[u8])> {
-    let (&[stream, _, _, _, a, b, c, d], rest) = bytes.split_first_chunk::<HEAD_LEN>()?;
-    let length = usize::try_from(u32::from_be_bytes([a, b, c, d])).ok()?;
-    rest.split_at_checked(length).map(|(output, rest)| (stream, output, rest))
+/// Splits `bytes` into their first frame and the rest; `None` if that frame is incomplete.
+fn split_frame(bytes: &[u8]) -> Option<(LogFrame<'_>, &[u8])> {
+    let (head, after_head) = bytes.split_first_chunk::<HEAD_LEN>()?;
+    let [stream, _, _, _, length_bytes @ ..] = *head;
+    let length = usize::try_from(u32::from_be_bytes(length_bytes)).ok()?;
+
+    let (payload, rest) = after_head.split_at_checked(length)?;
+    Some((LogFrame { stream, payload }, rest))
 }
 
 /// Like [`split_frame`], for a line of a terminal.
-fn split_line(bytes: &[u8]) -> Option<(u8, &[u8], &[u8])> {
-    let length = bytes.iter().position(|byte| *byte == b'\n').map_or(MAX_TERMINAL_LEN, |at| at + 1);
-    bytes.split_at_checked(length).map(|(line, rest)| (0, line, rest))
+fn split_line(bytes: &[u8]) -> Option<(LogFrame<'_>, &[u8])> {
+    let length = match bytes.iter().position(|byte| *byte == b'\n') {
+        Some(newline) => newline + 1,
+        None => MAX_TERMINAL_LEN,
+    };
+
+    let (payload, rest) = bytes.split_at_checked(length)?;
+    Some((LogFrame { stream: 0, payload }, rest))
 }
 
 /// Returns the second at which a frame was written, and its text.
-fn split_timestamp(frame: &[u8]) -> Option<(u64, &[u8])> {
-    let mut parts = frame.splitn(2, |byte| *byte == b' ');
-    let time = DateTime::parse_from_rfc3339(str::from_utf8(parts.next()?).ok()?).ok()?;
-    Some((time.timestamp().try_into().ok()?, parts.next()?))
+fn split_timestamp(payload: &[u8]) -> Option<(u64, &[u8])> {
+    let mut parts = payload.splitn(2, |byte| *byte == b' ');
+    let timestamp = str::from_utf8(parts.next()?).ok()?;
+    let text = parts.next()?;
+
+    let time = DateTime::parse_from_rfc3339(timestamp).ok()?;
+    let second = u64::try_from(time.timestamp()).ok()?;
+    Some((second, text))
 }
 
 impl ContainerOutput {
+    /// Creates a decoder that skips the frames up to `logged`.
     fn after(logged: OutputPosition) -> Self {
         Self {
             stdout: UnfinishedLine::new(LogStream::Stdout),
@@ -158,27 +189,35 @@ impl ContainerOutput {
         }
     }
 
+    /// Logs the frames that `bytes` complete, and keeps the remainder for the next call.
     fn append(&mut self, bytes: &[u8], log: &InstanceLog) {
         let Some(first) = bytes.first() else { return };
+
+        // A frame begins with a stream number, so any higher byte is the text of a terminal.
         let is_terminal = *self.is_terminal.get_or_insert(*first > ENGINE_ERRORS);
         let split = if is_terminal { split_line } else { split_frame };
 
         let all = [&self.pending, bytes].concat();
         let mut unread = all.as_slice();
-        while let Some((stream, frame, rest)) = split(unread) {
-            self.log_frame(stream, frame, log);
+        while let Some((frame, rest)) = split(unread) {
+            self.log_frame(&frame, log);
             unread = rest;
         }
         self.pending = unread.to_vec();
     }
 
-    fn log_frame(&mut self, stream: u8, frame: &[u8], log: &InstanceLog) {
-        let (second, text) = split_timestamp(frame).unwrap_or((self.position.second, frame));
+    /// Advances the position, and logs `frame` unless it was logged before.
+    fn log_frame(&mut self, frame: &LogFrame<'_>, log: &InstanceLog) {
+        let LogFrame { stream, payload } = *frame;
+        let (second, text) = split_timestamp(payload).unwrap_or((self.position.second, payload));
         if second > self.position.second {
             self.position = OutputPosition { second, frames: 0 };
         }
-        // A late frame of the other stream does not count, because the next request leaves it out.
-        self.position.frames += u64::from(second == self.position.second);
+
+        // A late frame of the other stream is not counted, because the next request leaves it out.
+        if second == self.position.second {
+            self.position.frames += 1;
+        }
 
         if self.position > self.logged {
             let line = if stream == STDERR { &mut self.stderr } else { &mut self.stdout };

@@ -1,4 +1,8 @@
-//! Knowledge of the engine that the places of data folders need.
+//! Requests to the container engine on behalf of places.
+//!
+//! A *place* is a folder, a file or an engine volume that belongs to the data of a stack, but lies
+//! outside of the node's own folder. A *grant* allows the node to use it. `folders::places` works
+//! with paths only; this module finds the folders of volumes, and the containers that write there.
 
 use std::{collections::BTreeMap, io, path::PathBuf, sync::Arc};
 
@@ -23,7 +27,8 @@ struct VolumeLocation {
     options: Option<BTreeMap<String, String>>,
 }
 
-/// Returns the folders of those data volumes of a project that the engine has, by source.
+/// Returns the folder of each data volume of a project, by mount source. Volumes that the engine
+/// lacks are left out.
 pub(crate) async fn volume_folders(project: &Project) -> io::Result<BTreeMap<String, PathBuf>> {
     let mut sources: Vec<&str> = data_sources(project).values().map(|it| it.source).collect();
     sources.retain(|source| has_engine_name(project, source));
@@ -33,16 +38,19 @@ pub(crate) async fn volume_folders(project: &Project) -> io::Result<BTreeMap<Str
         let engine = find_engine().await?;
         let name = project.engine_source(source);
         match engine.get::<VolumeLocation>(&format!("/volumes/{name}")).await {
-            Ok(volume) => drop(folders.insert(source.to_owned(), volume.folder(name)?)),
+            Ok(volume) => {
+                folders.insert(source.to_owned(), volume.folder(name)?);
+            }
             Err(EngineError::Missing(_)) => {}
             Err(error) => return Err(io::Error::other(error)),
         }
     }
+
     Ok(folders)
 }
 
 /// Checks that no link in the data of a stack redirects a volume that stands for a folder
-/// (`o: bind`). Volumes that are data have their grants for that.
+/// (`o: bind`). Data volumes are skipped, because their grants protect them.
 pub(crate) async fn check_volume_links(
     folders: &Arc<DataFolders>,
     project: &Project,
@@ -53,10 +61,16 @@ pub(crate) async fn check_volume_links(
         }
 
         let name = project.engine_source(source);
-        let volume = find_engine().await?.get::<VolumeLocation>(&format!("/volumes/{name}")).await;
-        let Ok(volume) = volume else { continue };
+        let engine = find_engine().await?;
+        let Ok(volume) = engine.get::<VolumeLocation>(&format!("/volumes/{name}")).await else {
+            continue;
+        };
+
         let own_folder = volume.mountpoint.clone();
-        let Some(path) = volume.folder(name).ok().filter(|it| *it != own_folder) else { continue };
+        let Ok(path) = volume.folder(name) else { continue };
+        if path == own_folder {
+            continue;
+        }
 
         let folders = Arc::clone(folders);
         spawn_blocking(move || folders.resolve_path(&path)).await??;
@@ -64,38 +78,46 @@ pub(crate) async fn check_volume_links(
     Ok(())
 }
 
-/// Creates the volume of a grant, if it has one. A volume with a name from Compose gets its labels.
+/// Creates the volume of a grant, if the grant is for a volume.
 pub(crate) async fn recreate_volume(grant: &PlaceGrant) -> io::Result<()> {
     let Some(name) = &grant.volume else { return Ok(()) };
-    let source = grant.data_path.rsplit('/').next().unwrap_or_default();
-    let labels = name.strip_suffix(&format!("_{source}")).map(|project| {
-        BTreeMap::from([(Project::COMPOSE_LABEL, project), ("com.docker.compose.volume", source)])
-    });
 
-    let volume = json!({ "Name": name, "Labels": labels.unwrap_or_default() });
+    // A volume that Compose has named `<project>_<source>` gets the labels of Compose again.
+    let source = grant.data_path.rsplit('/').next().unwrap_or_default();
+    let mut labels = BTreeMap::new();
+    if let Some(project) = name.strip_suffix(&format!("_{source}")) {
+        labels.insert(Project::COMPOSE_LABEL, project);
+        labels.insert("com.docker.compose.volume", source);
+    }
+
+    let volume = json!({ "Name": name, "Labels": labels });
     let engine = find_engine().await?;
-    let result = engine.call(Method::POST, "/volumes/create", Some(&volume)).await;
-    result.map(drop).map_err(io::Error::other)
+    engine.call(Method::POST, "/volumes/create", Some(&volume)).await.map_err(io::Error::other)?;
+    Ok(())
 }
 
 /// Fails if a running container can write to one of `paths`. Must be called on a blocking thread of
 /// the runtime.
 pub(crate) fn check_no_container(paths: &[PathBuf]) -> io::Result<()> {
     let runtime = Handle::try_current().map_err(io::Error::other)?;
-    let writer = runtime.block_on(writer_of(paths)).map_err(io::Error::other)?;
-    writer.map_or(Ok(()), |text| Err(io::Error::other(text)))
+    match runtime.block_on(writer_of(paths)).map_err(io::Error::other)? {
+        Some(description) => Err(io::Error::other(description)),
+        None => Ok(()),
+    }
 }
 
 async fn find_engine() -> io::Result<Engine> {
     Engine::find().await.map_err(|error| io::Error::other(ExitReason::from(error).to_string()))
 }
 
+/// Returns `true` if a mount source is a volume that has a name in the engine.
 fn has_engine_name(project: &Project, source: &str) -> bool {
     !source.starts_with('/')
         && (project.external_volumes.contains(source) || project.mounts.contains_key(source))
 }
 
 impl VolumeLocation {
+    /// Returns the folder with the files of the volume. `name` is only used for the error.
     fn folder(self, name: &str) -> io::Result<PathBuf> {
         let options = self.options.unwrap_or_default();
         let is_bind =

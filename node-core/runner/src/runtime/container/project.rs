@@ -1,8 +1,11 @@
 //! Agents that are projects: one container for each service, usually in a network of their own.
 //!
 //! An instance supervises its services: it starts them in order, and restarts one that exits while
-//! the others keep running. It takes over the containers that fit from the previous instance, after
-//! a restart of the node and in an update. After any other end, all containers are removed.
+//! the others keep running. After a restart of the node and in an update, it takes over those
+//! containers of the previous instance that still fit the specification. After any other end, all
+//! containers are removed.
+//!
+//! A *standalone* project is an agent with a single container. Any other project is a *stack*.
 
 mod changes;
 mod containers;
@@ -56,8 +59,10 @@ const SIGNAL_CAPACITY: usize = 2;
 /// Time for the remaining output to arrive after the end.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// Runs a project until its end, and calls `started` once all its services are ready. `begin_trial`
-/// is awaited between the stop of an earlier version's services and the creation of their successors.
+/// Runs a project until its end, and calls `started` once all its services are ready.
+///
+/// `begin_trial` is awaited after the services of an earlier version have stopped, and before their
+/// successors are created.
 pub(crate) async fn run_to_end(
     programs: &RuntimeResources,
     context: RunContext<'_>,
@@ -66,25 +71,29 @@ pub(crate) async fn run_to_end(
     mut started: impl FnMut() + Send,
     begin_trial: BoxFuture<'_, io::Result<()>>,
 ) -> ExitReason {
-    let run = Box::pin(run(programs, context, project, orders, &mut started, begin_trial));
-    let result = run.await;
+    let result = Box::pin(run(programs, context, project, orders, &mut started, begin_trial)).await;
     context.instance.set_workload(None);
     let keeps_running = programs.stacks.get(&context.spec.name).is_some();
 
     let reason = match result {
+        Ok(reason) => reason,
         // An update that cannot begin fails here, and does not move the services that still run.
         Err(ProgramStartError::CannotRun(error)) if keeps_running => {
             ExitReason::NotStarted { error }
         }
-        result => result.unwrap_or_else(ExitReason::from),
+        Err(error) => ExitReason::from(error),
     };
+
+    // A detaching instance leaves its containers running for the next instance.
     if !context.instance.is_detaching() {
         network::stop_listening(programs, &context.spec.name);
         context.log.write(LogStream::Host, format!("ended: {reason}"));
     }
+
     reason
 }
 
+/// Creates or takes over the containers, supervises them, and retires them after their end.
 async fn run(
     programs: &RuntimeResources,
     context: RunContext<'_>,
@@ -95,19 +104,24 @@ async fn run(
 ) -> Result<ExitReason, ProgramStartError> {
     // Names become paths, and the author of the specification may not have checked them.
     project.check(context.spec).map_err(|error| ProgramStartError::CannotRun(error.to_string()))?;
+
     let engine = Engine::find().await?;
     let containers = &Arc::new(ProjectContainers::new(programs, engine, context, project));
     let workload = Workload::Containers(Arc::<ProjectContainers>::clone(containers));
+
+    // If the previous instance has left containers, they are the workload from the beginning.
     let is_attached = programs.stacks.get(&context.spec.name).is_some();
     if is_attached {
         context.instance.set_workload(Some(workload.clone()));
     }
 
+    // The preparation can take long, because it pulls images, so an order may interrupt it.
     let Preparation { project, secrets, kept, volumes } = tokio::select! {
         result = start::prepare(programs, context, project, containers) => result?,
         order = orders.recv() => return Ok(ended_by(order)),
     };
-    let (project, log) = (&project, context.log.masking(&secrets));
+    let project = &project;
+    let log = context.log.masking(&secrets);
     let context = RunContext { log: &log, secrets: &secrets, ..context };
     start::clear(programs, context, containers, &kept, begin_trial).await?;
 
@@ -121,6 +135,7 @@ async fn run(
     if !is_attached {
         start::keep_stopped(programs, project, containers).await;
     }
+
     context.instance.set_ports(ports.clone());
     context.instance.set_project(Arc::<ProjectContainers>::clone(containers));
     context.attach(workload);
@@ -134,10 +149,14 @@ async fn run(
     Ok(reason)
 }
 
-/// Queues the containers that this instance has created; `unconfirmed` ones may still run.
+/// Queues the containers of this instance for removal. The `unconfirmed` containers may still run.
 fn queue_removal(programs: &RuntimeResources, context: RunContext<'_>, unconfirmed: Vec<String>) {
-    let (agent, epoch) = (context.spec.name.clone(), Some(context.instance.epoch));
-    programs.ended.push(EndedInstance { agent, epoch, containers: Vec::new(), unconfirmed });
+    programs.ended.push(EndedInstance {
+        agent: context.spec.name.clone(),
+        epoch: Some(context.instance.epoch),
+        containers: Vec::new(),
+        unconfirmed,
+    });
 }
 
 /// Instance of a project whose containers exist.
@@ -165,6 +184,7 @@ impl RunningProject<'_> {
         let (ready, _no_writer) = oneshot::channel();
         let start_timeout = programs.begin_start_timeout(context.instance.limits.start_ms);
         let mut supervisor = Supervisor::new(signals, ready, start_timeout);
+
         // The tasks are aborted when this function returns.
         let mut tasks = JoinSet::new();
         tasks.spawn(Arc::clone(self.containers).measure(Arc::clone(context.instance)));
@@ -175,6 +195,8 @@ impl RunningProject<'_> {
         for (name, service) in &self.project.services {
             services.push(RunningService::new(self, name, service).await);
         }
+
+        // The project ends by itself when all services have finished, or with the first failure.
         let mut failure = None;
         let runs: FuturesUnordered<_> = services.iter_mut().map(RunningService::run).collect();
         let outage = outage::until_given_up(&self.containers.engine, context.spec, &self.ports);
@@ -188,6 +210,7 @@ impl RunningProject<'_> {
             };
         };
         let verdict = supervisor.follow(context, orders, started, end).await;
+
         if context.instance.is_detaching() && matches!(verdict, Verdict::Stop(..)) {
             return None;
         }
@@ -196,7 +219,8 @@ impl RunningProject<'_> {
         let grace = context.spec.stop_grace();
         let reason = match verdict {
             Verdict::Ended => {
-                self.stop(grace, failure.unwrap_or(ExitReason::Exited { code: 0 }), orders).await
+                let reason = failure.unwrap_or(ExitReason::Exited { code: 0 });
+                self.stop(grace, reason, orders).await
             }
             // The services that did start are stopped in order, because they may be databases.
             Verdict::Kill(ExitReason::NotStarted { error }) => {
@@ -211,9 +235,11 @@ impl RunningProject<'_> {
             Verdict::Kill(reason) => reason,
             Verdict::Stop(grace, reason) => self.stop(grace, reason, orders).await,
         };
+
         self.containers.kill().await;
         context.instance.execs.close().await;
         context.instance.set_workload(None);
+
         let drains: Vec<_> = services.iter_mut().map(RunningService::drain).collect();
         let _incomplete = timeout(DRAIN_TIMEOUT, join_all(drains)).await;
 
@@ -227,6 +253,7 @@ impl RunningProject<'_> {
     /// Signals the start of the project, and a port that fails its checks; never returns.
     async fn watch_ports(&self, signals: mpsc::Sender<Signal>) {
         let containers = self.containers;
+
         // Compose files publish ports at which nothing listens, so only stated checks are made.
         let mut ports = self.ports.clone();
         ports.retain(|port| self.project.standalone || port.local.has_path());
@@ -242,6 +269,7 @@ impl RunningProject<'_> {
         }
         let _supervisor_gone = signals.send(Signal::Ready).await;
 
+        // The checks pause while a service is stopped, because its ports cannot answer.
         loop {
             containers.until_all(|phase| phase != ServicePhase::Stopped).await;
             tokio::select! {
@@ -255,20 +283,26 @@ impl RunningProject<'_> {
     /// answer keeps its record.
     async fn retire(&self, reason: &ExitReason) {
         let (programs, spec) = (self.programs, self.context.spec);
+
         // A restarting engine gets time to end the containers before the last snapshot.
         let is_given_up = matches!(reason, ExitReason::CannotRun { .. }) && !spec.keeps_state();
-        let deadline =
-            Instant::now() + if is_given_up { Duration::ZERO } else { ENGINE_RESTART_TIMEOUT };
-        let names = self.project.services.keys();
-        let ends: Vec<_> =
-            names.map(|name| self.containers.container(name).end(programs, deadline)).collect();
+        let patience = if is_given_up { Duration::ZERO } else { ENGINE_RESTART_TIMEOUT };
+        let deadline = Instant::now() + patience;
+
+        let ends: Vec<_> = self
+            .project
+            .services
+            .keys()
+            .map(|name| self.containers.container(name).end(programs, deadline))
+            .collect();
         let unconfirmed: Vec<String> = join_all(ends).await.into_iter().flatten().collect();
 
         if !spec.outlives_node() {
             queue_removal(programs, self.context, unconfirmed);
         } else if unconfirmed.is_empty() {
             let engine = &self.containers.engine;
-            let _tried_again = cleanup::retire_stack(engine, programs, &spec.name).await;
+            // After an error, the clean-up tries again later.
+            let _ = cleanup::retire_stack(engine, programs, &spec.name).await;
         }
     }
 
@@ -286,28 +320,36 @@ impl RunningProject<'_> {
         orders: &mut mpsc::Receiver<TerminateOrder>,
     ) -> ExitReason {
         self.context.instance.refuse_calls();
+
         let kill_reason = tokio::select! {
             result = timeout(grace, self.stop_services(grace)) => {
                 result.unwrap_or_else(|_elapsed| Some(ExitReason::stop_timeout(grace)))
             }
             kill_reason = wait_for_kill_order(orders) => Some(kill_reason),
         };
+
         stop_reason(reason, kill_reason, self.context.log)
     }
 
-    /// Stops each service before those that it depends on. Returns a reason if a service that writes
-    /// to the data folder had to be killed.
+    /// Stops each service before the services that it depends on. Returns a reason if a service
+    /// that writes to the data folder had to be killed.
     async fn stop_services(&self, grace: Duration) -> Option<ExitReason> {
         let _not_paused = self.containers.gate.read().await;
+
         let mut kill_reason = None;
         for stage in self.project.stages().into_iter().rev() {
             let stops: Vec<_> =
                 stage.into_iter().map(|name| self.stop_service(name, grace)).collect();
-            kill_reason = join_all(stops).await.into_iter().flatten().next().or(kill_reason);
+            let kill_reasons = join_all(stops).await;
+            if let Some(reason) = kill_reasons.into_iter().flatten().next() {
+                kill_reason = Some(reason);
+            }
         }
+
         kill_reason
     }
 
+    /// Stops one service. Returns a reason if it writes to the data folder and had to be killed.
     async fn stop_service(&self, name: &str, total_grace: Duration) -> Option<ExitReason> {
         let service = self.project.services.get(name)?;
         let inherits_grace = self.project.standalone && service.stop_ms.is_none();
@@ -317,8 +359,9 @@ impl RunningProject<'_> {
         if container.engine.has_ended(&container.name).await || container.stop(grace).await {
             return None;
         }
+
         let reason = ExitReason::stop_timeout(grace);
         self.log_of(name).write(LogStream::Host, reason.to_string());
-        self.containers.is_writer(name).then_some(reason)
+        if self.containers.is_writer(name) { Some(reason) } else { None }
     }
 }

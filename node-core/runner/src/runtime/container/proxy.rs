@@ -1,8 +1,9 @@
 //! Container that runs the [`FileProxy`] of a node without root.
 //!
-//! The engine lends the rights that the node lacks. The container has an empty image, and runs the
-//! guard of the node with the libraries of the computer. It sees the data folders, the folders that
-//! the node sends, and no network. It ends with the node.
+//! Containers write files under their own user ids, which such a node may not read for a snapshot.
+//! The engine lends the rights that the node lacks: the container has an empty image, and runs the
+//! node's guard program as `root`, with the libraries of the computer. It sees the data folders,
+//! the folders that the node sends, and no network. It ends with the node.
 
 use std::{
     fs, io,
@@ -56,7 +57,7 @@ pub(crate) struct ProxyContainer {
 
 impl ProxyContainer {
     /// Returns `None` if the node needs no proxy: `root` may access all files, and on systems other
-    /// than Linux the engine shows all shared files as those of the user.
+    /// than Linux the engine shows all shared files as the user's own.
     pub(crate) fn new(
         node: NodeId,
         guard: GuardProgram,
@@ -66,18 +67,22 @@ impl ProxyContainer {
         let is_needed = !rustix::process::geteuid().is_root();
         #[cfg(not(target_os = "linux"))]
         let is_needed = false;
-        is_needed.then(|| Self { node, guard, ended, proxy: Mutex::default() })
+
+        if is_needed { Some(Self { node, guard, ended, proxy: Mutex::default() }) } else { None }
     }
 
+    /// Starts the container for the data folders in `root`, and connects to the proxy in it.
     async fn start(&self, root: &Path) -> Result<FileProxy, ProgramStartError> {
         // The sweep must come first, because it ends all containers of this node.
         sweep(&self.ended, self.node).await?;
         let engine = Engine::find().await?;
         engine.ensure_empty_image().await?;
+
         let name = format!("covey-files-{}", self.node);
         engine.clear(&name).await?;
         engine.create(&name, &self.creation_body(root)).await?;
         engine.start(&name).await?;
+
         let deadline = Instant::now() + LISTEN_TIMEOUT;
         loop {
             match FileProxy::connect(root) {
@@ -92,12 +97,16 @@ impl ProxyContainer {
 
     fn creation_body(&self, root: &Path) -> Value {
         let (guard, arguments): (PathBuf, _) = self.guard.file_proxy(root);
-        let libraries = LIBRARY_PATHS.iter().filter(|path| Path::new(path).exists());
-        let binds: Vec<String> = libraries
-            .map(|path| format!("{path}:{path}:ro"))
-            .chain([format!("{}:{GUARD_PATH}:ro", guard.display())])
-            .chain([format!("{0}:{0}", root.display())])
-            .collect();
+
+        let mut binds = Vec::new();
+        for path in LIBRARY_PATHS {
+            if Path::new(path).exists() {
+                binds.push(format!("{path}:{path}:ro"));
+            }
+        }
+        binds.push(format!("{}:{GUARD_PATH}:ro", guard.display()));
+        binds.push(format!("{0}:{0}", root.display()));
+
         json!({
             "Image": EMPTY_IMAGE,
             "Entrypoint": [GUARD_PATH],
@@ -108,7 +117,7 @@ impl ProxyContainer {
                 "Binds": binds,
                 "NetworkMode": "none",
                 "CapDrop": ["ALL"],
-                // The last one shows which files the processes of other users have open.
+                // `SYS_PTRACE` shows which files the processes of other users have open.
                 "CapAdd": ["CHOWN", "DAC_OVERRIDE", "FOWNER", "FSETID", "SYS_PTRACE"],
                 // SELinux and AppArmor would keep the container from the files of the computer.
                 "SecurityOpt": ["label=disable", "apparmor=unconfined"],
@@ -119,10 +128,14 @@ impl ProxyContainer {
 
 impl ProxySource for ProxyContainer {
     fn running(&self, root: &Path) -> io::Result<FileProxy> {
+        // The lock is held during the start, so that concurrent callers share one container.
         let mut current = self.proxy.lock();
-        if let Some(proxy) = current.as_ref().filter(|proxy| proxy.is_alive()) {
+        if let Some(proxy) = current.as_ref()
+            && proxy.is_alive()
+        {
             return Ok(proxy.clone());
         }
+
         create_private(root)?;
         let root = fs::canonicalize(root)?;
         let runtime = Handle::try_current().map_err(io::Error::other)?;
@@ -130,12 +143,15 @@ impl ProxySource for ProxyContainer {
             let reason = ExitReason::from(error);
             io::Error::other(format!("the container that reads the volumes {reason}"))
         })?;
+
+        tracing::debug!("started the container of the file proxy");
         *current = Some(proxy.clone());
         Ok(proxy)
     }
 }
 
 impl Engine {
+    /// Creates the image without files, unless the engine has it.
     pub(super) async fn ensure_empty_image(&self) -> Result<(), EngineError> {
         match self.call(Method::GET, &format!("/images/{EMPTY_IMAGE}/json"), None).await {
             Err(EngineError::Missing(_)) => {

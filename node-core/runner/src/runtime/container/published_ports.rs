@@ -1,4 +1,8 @@
 //! TCP ports that the containers of this computer publish, including foreign containers.
+//!
+//! The node's gateway listens at the ports of agents that run on other computers. It must leave a
+//! port free if a local container needs it, even while that container is stopped. A container is
+//! *foreign* if Covey does not manage it.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -47,7 +51,7 @@ struct ListedPublisher {
 /// Ports that the gateway leaves to the containers of this computer.
 #[derive(Debug, Default)]
 struct ReservedPorts {
-    /// File that keeps the ports of foreign containers, because the node may start before the engine.
+    /// File that keeps the foreign ports, because the node may start before the engine.
     file: PathBuf,
     /// Ports of foreign containers, each with the time at which it was last seen.
     foreign: BTreeMap<u16, Instant>,
@@ -55,12 +59,12 @@ struct ReservedPorts {
     stated: BTreeMap<String, Vec<u16>>,
 }
 
-/// Keeps `ports` equal to the ports that containers have, or will want at their next start; never
-/// returns. `home` is the folder of the node.
+/// Keeps `ports` up to date with the ports that containers have, or will want at their next start;
+/// never returns. `home` is the folder of the node.
 pub(crate) async fn follow(home: &Path, ports: &watch::Sender<Option<BTreeSet<u16>>>) {
     let file = home.join("container-ports.json");
-    let stored = fs::read(&file).await.unwrap_or_default();
-    let stored: Vec<u16> = serde_json::from_slice(&stored).unwrap_or_default();
+    let text = fs::read(&file).await.unwrap_or_default();
+    let stored: Vec<u16> = serde_json::from_slice(&text).unwrap_or_default();
     let foreign = stored.into_iter().map(|number| (number, Instant::now())).collect();
     let mut reserved = ReservedPorts { file, foreign, ..ReservedPorts::default() };
 
@@ -70,6 +74,8 @@ pub(crate) async fn follow(home: &Path, ports: &watch::Sender<Option<BTreeSet<u1
         {
             tracing::debug!(%error, "cannot follow the ports of containers");
         }
+
+        // Until the first scan succeeds, the stored ports apply.
         ports.send_modify(|ports| {
             ports.get_or_insert_with(|| reserved.foreign.keys().copied().collect());
         });
@@ -82,13 +88,16 @@ pub(crate) async fn describe_conflict(project: &str, numbers: &[u16]) -> Option<
     let engine = Engine::find().await.ok()?;
     let containers: Vec<ListedPublisher> = engine.get("/containers/json").await.ok()?;
 
-    let mut others =
-        containers.iter().filter(|it| it.label(Project::COMPOSE_LABEL) != Some(project));
-    others.find_map(|container| {
-        let number = container.open_ports().find(|number| numbers.contains(number))?;
-        let name = container.names.first()?.trim_start_matches('/');
-        Some(format!("the container {name} uses port {number}"))
-    })
+    for container in &containers {
+        if container.label(Project::COMPOSE_LABEL) != Some(project)
+            && let Some(number) = container.open_ports().find(|number| numbers.contains(number))
+            && let Some(name) = container.names.first()
+        {
+            let name = name.trim_start_matches('/');
+            return Some(format!("the container {name} uses port {number}"));
+        }
+    }
+    None
 }
 
 impl ReservedPorts {
@@ -102,21 +111,26 @@ impl ReservedPorts {
 
         let response = timeout(SCAN_INTERVAL, engine.request(Method::GET, EVENTS, None)).await;
         let mut events = response.map_err(no_response)??.into_body();
+
         loop {
             ports.send_replace(Some(self.scan(engine).await?));
+
+            // Both an event and a timeout lead to the next scan. Only the end of the stream stops.
             if let Ok(None | Some(Err(_))) = timeout(SCAN_INTERVAL, events.frame()).await {
                 return Ok(());
             }
         }
     }
 
+    /// Returns the ports of all containers, and stores the foreign ports if they have changed.
     async fn scan(&mut self, engine: &Engine) -> Result<BTreeSet<u16>, EngineError> {
         let containers: Vec<ListedPublisher> = engine.containers(None).await?;
         self.stated.retain(|id, _| containers.iter().any(|container| container.id == *id));
 
         let mut own = BTreeSet::new();
         for container in &containers {
-            // A parked container states the ports of its stack, which this node has to forward.
+            // A parked container, which the adoption of a stack has set aside, is not foreign. It
+            // states the ports of that stack, which this node has to forward.
             if container.label(NODE_LABEL).is_some() || container.label(PARKED_LABEL).is_some() {
                 own.extend(container.open_ports());
             } else if !self.stated.contains_key(&container.id)
@@ -134,10 +148,11 @@ impl ReservedPorts {
                 tracing::debug!(%error, "cannot store the ports of containers");
             }
         }
-        Ok(&foreign | &own)
+
+        Ok(foreign.union(&own).copied().collect())
     }
 
-    /// Returns the ports of foreign containers. A port in `own` has passed to an adopted stack.
+    /// Refreshes and returns the foreign ports. A port in `own` has passed to an adopted stack.
     fn update(&mut self, own: &BTreeSet<u16>, now: Instant) -> BTreeSet<u16> {
         self.foreign.extend(self.stated.values().flatten().map(|number| (*number, now)));
         self.foreign.retain(|number, seen| !own.contains(number) && now < *seen + RETENTION);
@@ -150,22 +165,35 @@ impl ListedPublisher {
         self.labels.as_ref()?.get(name).map(String::as_str)
     }
 
+    /// Iterates over the TCP ports of the computer that the container has open.
     fn open_ports(&self) -> impl Iterator<Item = u16> {
         // Podman lists the ports of stopped containers too.
         let is_active = matches!(self.state.as_str(), "running" | "paused");
-        let ports = self.ports.iter().flatten();
+        let ports = match &self.ports {
+            Some(ports) if is_active => ports.as_slice(),
+            _ => &[],
+        };
+
         ports
-            .filter(move |port| is_active && port.get("Type").is_some_and(|kind| kind == "tcp"))
+            .iter()
+            .filter(|port| port.get("Type").is_some_and(|kind| kind == "tcp"))
             .filter_map(|port| u16::try_from(port.get("PublicPort")?.as_u64()?).ok())
     }
 }
 
 /// Returns the fixed TCP ports in the description of a container.
 fn stated_ports(description: &Value) -> Vec<u16> {
-    let ports = description.pointer("/HostConfig/PortBindings").and_then(Value::as_object);
-    let tcp_ports = ports.into_iter().flatten().filter(|(port, _)| port.ends_with("/tcp"));
-    let bindings = tcp_ports.filter_map(|(_, bindings)| bindings.as_array()).flatten();
-    bindings.filter_map(|binding| binding.get("HostPort")?.as_str()?.parse().ok()).collect()
+    let Some(Value::Object(ports)) = description.pointer("/HostConfig/PortBindings") else {
+        return Vec::new();
+    };
+
+    ports
+        .iter()
+        .filter(|(port, _)| port.ends_with("/tcp"))
+        .filter_map(|(_, bindings)| bindings.as_array())
+        .flatten()
+        .filter_map(|binding| binding.get("HostPort")?.as_str()?.parse().ok())
+        .collect()
 }
 
 #[cfg(test)]

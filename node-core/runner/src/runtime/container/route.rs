@@ -1,4 +1,7 @@
 //! Route by which containers reach their node, and through the node the agents of the cluster.
+//!
+//! A container has its own loopback, so it needs another address for the node. That address depends
+//! on whether the engine runs as root, without root, or in a virtual machine.
 
 use std::{net::Ipv4Addr, time::Duration};
 
@@ -17,7 +20,7 @@ use crate::container_network::ContainerNetwork;
 pub(super) struct NodeRoute {
     /// Address of the node, or `host-gateway`, which the engine replaces by the address.
     pub(super) address: String,
-    /// Network mode in which the container has this route; `None`: the default one.
+    /// Network mode that the container needs for this route; `None` for the default mode.
     pub(super) network_mode: Option<&'static str>,
     /// Bridge network on whose gateway address the node must listen; `None` if the route leads to
     /// loopback.
@@ -36,19 +39,25 @@ impl Engine {
         if !cfg!(target_os = "linux") {
             return Ok(NodeRoute::via_host_gateway());
         }
+
         let socket = connect(&self.socket).await.map_err(no_response)?;
         if is_of_root(&socket).map_err(no_response)? {
-            return NodeRoute::over_bridge(&self.get(&format!("/networks/{network}")).await?);
+            let description: Value = self.get(&format!("/networks/{network}")).await?;
+            return NodeRoute::over_bridge(&description);
         }
-        Ok(NodeRoute::for_rootless_engine(self.podman_version().await?.as_deref()))
+
+        let podman_version = self.podman_version().await?;
+        Ok(NodeRoute::for_rootless_engine(podman_version.as_deref()))
     }
 
     /// Returns the version of Podman; `None` for Docker.
     pub(super) async fn podman_version(&self) -> Result<Option<String>, EngineError> {
         let ping = self.request(Method::GET, "/_ping", None);
-        let ping = timeout(PING_TIMEOUT, ping).await.map_err(no_response)??;
+        let response = timeout(PING_TIMEOUT, ping).await.map_err(no_response)??;
+
         let podman_version =
-            ping.headers().get(PODMAN_VERSION).and_then(|version| version.to_str().ok());
+            response.headers().get(PODMAN_VERSION).and_then(|version| version.to_str().ok());
+
         Ok(podman_version.map(str::to_owned))
     }
 }
@@ -62,19 +71,11 @@ impl NodeRoute {
     /// Returns the route over a bridge network of an engine that runs as root.
     fn over_bridge(network: &Value) -> Result<Self, EngineError> {
         let configs = network.pointer("/IPAM/Config").and_then(Value::as_array);
-        let bridge = configs.into_iter().flatten().find_map(|config| {
-            let (base, prefix) = config.get("Subnet")?.as_str()?.split_once('/')?;
-            let base: Ipv4Addr = base.parse().ok()?;
-            let reported_gateway = config.get("Gateway").and_then(Value::as_str);
-            // Docker reports no gateway until its first restart. The gateway is then the first
-            // address of the subnet.
-            let gateway = reported_gateway.and_then(|gateway| gateway.parse().ok());
-            let gateway = gateway.unwrap_or(Ipv4Addr::from_bits(base.to_bits() | 1));
-            Some(ContainerNetwork { gateway, prefix: prefix.parse().ok()? })
-        });
-        let bridge = bridge.ok_or_else(|| {
-            EngineError::Reported("the network of the engine has no IPv4 address".to_owned())
-        })?;
+        let Some(bridge) = configs.and_then(|configs| configs.iter().find_map(ipv4_network)) else {
+            let message = "the network of the engine has no IPv4 address";
+            return Err(EngineError::Reported(message.to_owned()));
+        };
+
         Ok(Self { address: bridge.gateway.to_string(), network_mode: None, bridge: Some(bridge) })
     }
 
@@ -83,14 +84,33 @@ impl NodeRoute {
     /// `podman_version`, which is `None` for Docker.
     fn for_rootless_engine(podman_version: Option<&str>) -> Self {
         let Some(version) = podman_version else { return Self::via_host_gateway() };
+
         let major = version.split('.').next().and_then(|major| major.parse::<u32>().ok());
         let (address, mode) = if major.is_some_and(|major| major < 5) {
             ("10.0.2.2", "slirp4netns:allow_host_loopback=true")
         } else {
             ("169.254.1.3", "pasta:--map-host-loopback,169.254.1.3")
         };
+
         Self { address: address.to_owned(), network_mode: Some(mode), bridge: None }
     }
+}
+
+/// Parses one entry of the `IPAM.Config` of a network; `None` unless it is an IPv4 subnet.
+fn ipv4_network(config: &Value) -> Option<ContainerNetwork> {
+    let (base, prefix) = config.get("Subnet")?.as_str()?.split_once('/')?;
+    let base: Ipv4Addr = base.parse().ok()?;
+
+    // Docker reports no gateway until its first restart. The gateway is then the first address of
+    // the subnet.
+    let first_address = Ipv4Addr::from_bits(base.to_bits() | 1);
+    let gateway = config
+        .get("Gateway")
+        .and_then(Value::as_str)
+        .and_then(|text| text.parse().ok())
+        .unwrap_or(first_address);
+
+    Some(ContainerNetwork { gateway, prefix: prefix.parse().ok()? })
 }
 
 #[cfg(test)]

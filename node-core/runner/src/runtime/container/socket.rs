@@ -1,4 +1,7 @@
 //! Connection to the socket of a container engine.
+//!
+//! Docker and Podman listen on a Unix socket. Covey runs no containers on Windows, where the types
+//! and functions of this module only let the rest of the crate compile.
 
 use std::{io, path::Path};
 

@@ -1,7 +1,14 @@
-//! Other containers that write to the files of a project. Two databases on one folder destroy it.
+//! Finds other containers that write to the files of a project.
+//!
+//! Two databases on one folder destroy it, and a habitual `docker compose up` is enough to cause
+//! that. The node therefore looks for other writers before it starts a service, while the service
+//! runs, and before it writes a snapshot to the user's folders. The *home* of a project is the
+//! computer whose paths its compose file names.
 
 use std::{
     collections::BTreeMap,
+    fs,
+    future::pending,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -24,9 +31,9 @@ use super::{
     image::is_of_repository,
 };
 
-/// Label with which a person lets a container write to the files of agents, such as a file manager.
+/// Label by which a person lets a container, such as a file manager, write to the files of agents.
 const SHARING_LABEL: &str = "covey.shares-files";
-/// Longest wait for an event, since one may fall between two requests.
+/// Longest wait for an event. It is limited because an event between two requests is missed.
 const EVENT_TIMEOUT: Duration = Duration::from_secs(5);
 /// URL-encoded form of `{"event":["start","destroy"]}`.
 const EVENT_FILTER: &str = "%7B%22event%22%3A%5B%22start%22%2C%22destroy%22%5D%7D";
@@ -38,7 +45,7 @@ pub enum WriterScope {
     Home,
     /// The data of the project is in the node's folder; its paths may have other files here.
     Away,
-    /// Like `Home`, without the containers that the adoption is going to stop.
+    /// Like `Home`, but ignores the containers of Compose that adopting the project will stop.
     Adoption,
 }
 
@@ -86,7 +93,9 @@ struct ListedMount {
 /// Describes a container on this computer beside which an agent must not start, with the remedy;
 /// `None` if there is none, or no engine answers.
 pub async fn other_writer(spec: &AgentSpec, scope: WriterScope) -> Option<String> {
-    Some(Engine::find().await.ok()?.other_writer(spec, scope).await.ok()??.text)
+    let engine = Engine::find().await.ok()?;
+    let writer = engine.other_writer(spec, scope).await.ok()??;
+    Some(writer.text)
 }
 
 /// Describes a running container that can write to one of `paths`, and may not share them.
@@ -96,22 +105,22 @@ pub(crate) async fn writer_of(paths: &[PathBuf]) -> Result<Option<String>, Strin
     containers.retain(ListedContainer::is_active);
 
     let paths: Vec<String> = paths.iter().map(|path| path.display().to_string()).collect();
-    let describe = move |container: &ListedContainer| {
-        let is_written = |path: &&String| {
-            // A tool mounts a parent. With the very folder, it may be the stack under Compose.
-            let counts = |mount: &ListedMount| {
-                !container.is_tool()
-                    || (container.label(SHARING_LABEL).is_none() && mount.source == **path)
-            };
-            container.writers_of(&UnprotectedPlace::Path((*path).clone())).any(counts)
-        };
-        let path = paths.iter().find(is_written)?;
-        Some(format!(
-            "the container {0} writes to {path}; stop it with `docker stop {0}`",
-            container.name()
-        ))
-    };
-    spawn_blocking(move || containers.iter().find_map(describe)).await.map_err(|it| it.to_string())
+    spawn_blocking(move || describe_path_writer(&containers, &paths))
+        .await
+        .map_err(|error| error.to_string())
+}
+
+/// Describes the first container that writes to one of `paths`. Blocks, because it resolves links.
+fn describe_path_writer(containers: &[ListedContainer], paths: &[String]) -> Option<String> {
+    for container in containers {
+        if let Some(path) = paths.iter().find(|path| container.conflicts_at(path)) {
+            let name = container.name();
+            return Some(format!(
+                "the container {name} writes to {path}; stop it with `docker stop {name}`"
+            ));
+        }
+    }
+    None
 }
 
 impl Engine {
@@ -125,32 +134,41 @@ impl Engine {
         if project.compose_name.is_none() && spec.local_places().is_empty() {
             return Ok(None);
         }
+
         let mut containers = self.listed_containers().await?;
-        containers.retain(|it| scope != WriterScope::Adoption || !it.is_service_of(project));
+        if scope == WriterScope::Adoption {
+            containers.retain(|container| !container.is_service_of(project));
+        }
 
         let spec = spec.clone();
-        let find = move || {
+        let search = spawn_blocking(move || {
             let text = containers.iter().find_map(|container| container.conflict(&spec, scope))?;
-            let duplicates = containers.iter().filter_map(|it| it.duplicated_service(&spec, scope));
-            Some(OtherWriter { text, duplicates: duplicates.collect() })
-        };
-        spawn_blocking(find).await.map_err(no_response)
+            let duplicates = containers
+                .iter()
+                .filter_map(|container| container.duplicated_service(&spec, scope))
+                .collect();
+            Some(OtherWriter { text, duplicates })
+        });
+        search.await.map_err(no_response)
     }
 
     /// Waits until a container starts or is removed, at most for [`EVENT_TIMEOUT`].
     pub(super) async fn next_container_event(&self) {
         let path = format!("/events?filters={EVENT_FILTER}");
+
+        // After an error the whole timeout passes, so that the caller's loop does not spin.
         let event = async {
             let Ok(response) = self.request(Method::GET, &path, None).await else {
-                return std::future::pending().await;
+                return pending().await;
             };
             if !matches!(response.into_body().frame().await, Some(Ok(_))) {
-                std::future::pending::<()>().await;
+                pending::<()>().await;
             }
         };
         let _no_event = timeout(EVENT_TIMEOUT, event).await;
     }
 
+    /// Lists all containers, with the volumes of active foreign containers resolved to folders.
     async fn listed_containers(&self) -> Result<Vec<ListedContainer>, EngineError> {
         let mut containers: Vec<ListedContainer> = self.containers(None).await?;
         for container in &mut containers {
@@ -184,7 +202,9 @@ impl ListedContainer {
     fn conflict(&self, spec: &AgentSpec, scope: WriterScope) -> Option<String> {
         let Runtime::Project(project) = &spec.runtime else { return None };
         let name = self.name();
-        // A stopped one has the name of Covey's container, and may start at the next boot.
+
+        // Even a stopped container of Compose conflicts unless it was renamed: it has the name of
+        // Covey's container, and may start at the next boot.
         if self.is_service_of(project) && (self.is_active() || !name.ends_with(RENAMED_SUFFIX)) {
             return Some(format!(
                 "Docker Compose has created the container {name}; run `docker compose down` in the \
@@ -196,21 +216,27 @@ impl ListedContainer {
             return None;
         }
 
+        // The replicas of one agent may share files.
         let agent = self.label("covey.agent").and_then(|name| Name::new(name).ok());
-        let base = |name: &Name| base_of(name).unwrap_or_else(|| name.clone());
-        if agent
-            .as_ref()
-            .is_some_and(|agent| spec.placement.shared_folders || base(agent) == base(&spec.name))
+        if let Some(agent) = &agent
+            && (spec.placement.shared_folders || base_name(agent) == base_name(&spec.name))
         {
             return None;
         }
 
-        let copy = project.services.values().find(|it| self.is_copy_of(project, it, scope));
-        let copied = copy.into_iter().flat_map(|service| local_mounts(project, service, scope));
+        let copied_service =
+            project.services.values().find(|service| self.is_copy_of(project, service, scope));
         let may_share = agent.is_some() || self.is_tool();
-        let exclusive = exclusive_places(project, scope).into_iter().filter(|_| !may_share);
-        let mut places = copied.map(|(place, _)| place).chain(exclusive);
-        let place = places.find(|place| self.writers_of(place).next().is_some())?;
+
+        let mut forbidden = Vec::new();
+        if let Some(service) = copied_service {
+            forbidden
+                .extend(local_mounts(project, service, scope).into_iter().map(|(place, _)| place));
+        }
+        if !may_share {
+            forbidden.extend(exclusive_places(project, scope));
+        }
+        let place = forbidden.into_iter().find(|place| self.writers_of(place).next().is_some())?;
 
         let command = match (&agent, self.label(Project::COMPOSE_LABEL)) {
             (Some(agent), _) => format!("covey stop {agent}"),
@@ -219,44 +245,64 @@ impl ListedContainer {
             }
             (None, _) => format!("docker stop {name}"),
         };
-        let alternative = match copy {
+        let alternative = match copied_service {
             Some(_) => String::new(),
             None => format!(", or give it the label {SHARING_LABEL} if both may write there"),
         };
+
         Some(format!(
             "the container {name} also writes to {place}, which can damage the files; stop it with \
              `{command}`{alternative}"
         ))
     }
 
-    /// Returns the service of which `docker compose up` made this container a second copy. A single
-    /// command, as by `docker compose run db psql`, is none.
+    /// Returns `true` if the container can write to `path`, and may not share it.
+    fn conflicts_at(&self, path: &str) -> bool {
+        let place = UnprotectedPlace::Path(path.to_owned());
+        let mut mounts = self.writers_of(&place);
+        if !self.is_tool() {
+            return mounts.next().is_some();
+        }
+
+        // A real tool mounts a parent folder. A container that mounts this very folder may be the
+        // stack itself, running under Compose.
+        self.label(SHARING_LABEL).is_none() && mounts.any(|mount| mount.source == path)
+    }
+
+    /// Returns the service of which `docker compose up` made this container a second copy.
+    ///
+    /// A one-off command, such as `docker compose run db psql`, does not count as a copy.
     fn duplicated_service(&self, spec: &AgentSpec, scope: WriterScope) -> Option<String> {
         let Runtime::Project(project) = &spec.runtime else { return None };
         let name = self.label(SERVICE_LABEL)?;
-        let is_duplicate = self.is_active()
+
+        let is_run_by_compose = self.is_active()
             && self.label(ONE_OFF_LABEL) == Some("False")
-            && self.label("covey.agent").is_none()
-            && ((scope == WriterScope::Home && self.is_service_of(project))
-                || self.is_copy_of(project, project.services.get(name)?, scope));
-        is_duplicate.then(|| name.to_owned())
+            && self.label("covey.agent").is_none();
+        if !is_run_by_compose {
+            return None;
+        }
+
+        let is_duplicate = (scope == WriterScope::Home && self.is_service_of(project))
+            || self.is_copy_of(project, project.services.get(name)?, scope);
+        if is_duplicate { Some(name.to_owned()) } else { None }
     }
 
     /// Returns `true` if the container has the image of a service, and all its local mounts.
     fn is_copy_of(&self, project: &Project, service: &ProjectService, scope: WriterScope) -> bool {
         let mounts = local_mounts(project, service, scope);
-        let is_mounted = |(place, target): &(UnprotectedPlace, &str)| {
+        if mounts.is_empty() || !is_of_repository(&self.image, &service.image) {
+            return false;
+        }
+
+        mounts.iter().all(|(place, target)| {
             self.writers_of(place).any(|mount| Path::new(&mount.destination) == Path::new(target))
-        };
-        is_of_repository(&self.image, &service.image)
-            && !mounts.is_empty()
-            && mounts.iter().all(is_mounted)
+        })
     }
 
     /// Iterates over the mounts through which the container can change files of `place`.
     fn writers_of(&self, place: &UnprotectedPlace) -> impl Iterator<Item = &ListedMount> {
-        let mounts = self.mounts.iter().flatten().filter(|mount| mount.is_writable);
-        mounts.filter(move |mount| match place {
+        self.mounts().iter().filter(|mount| mount.is_writable).filter(move |mount| match place {
             UnprotectedPlace::Path(path) => overlaps(path, &mount.source),
             UnprotectedPlace::Volume(name) => *name == mount.name,
             UnprotectedPlace::Excluded(_) | UnprotectedPlace::Link(_) => false,
@@ -269,13 +315,21 @@ impl ListedContainer {
             && self.label(Project::COMPOSE_LABEL) == project.compose_name.as_deref()
             && self.label(SERVICE_LABEL).is_some_and(|name| project.services.contains_key(name))
             && self.label(ONE_OFF_LABEL) != Some("True")
-            && self.label(NODE_LABEL).or(self.label(PLACEHOLDER_LABEL)).is_none()
+            && self.label(NODE_LABEL).is_none()
+            && self.label(PLACEHOLDER_LABEL).is_none()
     }
 
-    /// Returns `true` if the container has [`SHARING_LABEL`], or manages containers, as Dockge does.
+    /// Returns `true` if the container has [`SHARING_LABEL`], or manages containers like Dockge.
     fn is_tool(&self) -> bool {
-        let is_engine = |it: &ListedMount| SystemPath::of(&it.source) == Some(SystemPath::Engine);
-        self.label(SHARING_LABEL).is_some() || self.mounts.iter().flatten().any(is_engine)
+        if self.label(SHARING_LABEL).is_some() {
+            return true;
+        }
+
+        self.mounts().iter().any(|mount| SystemPath::of(&mount.source) == Some(SystemPath::Engine))
+    }
+
+    fn mounts(&self) -> &[ListedMount] {
+        self.mounts.as_deref().unwrap_or_default()
     }
 
     fn is_active(&self) -> bool {
@@ -292,43 +346,64 @@ impl ListedContainer {
     }
 }
 
-/// Returns the places of the computer to which a service writes, each with its path in the container.
+/// Returns the name of the agent of which `name` is a replica, or else `name` itself.
+fn base_name(name: &Name) -> Name {
+    base_of(name).unwrap_or_else(|| name.clone())
+}
+
+/// Returns the paths and volumes of the computer to which a service writes, each with its path in
+/// the container.
 fn local_mounts<'a>(
     project: &Project,
     service: &'a ProjectService,
     scope: WriterScope,
 ) -> Vec<(UnprotectedPlace, &'a str)> {
-    let mounts = service.volumes.iter().map(|text| Mount::parse(text));
+    let mut mounts = Vec::new();
+    for text in &service.volumes {
+        let mount = Mount::parse(text);
+        let is_in_node_folder =
+            scope == WriterScope::Away && project.mount_class(mount.source) == MountClass::Data;
+
+        if !is_in_node_folder && let Some(place) = project.local_place(mount) {
+            mounts.push((place, mount.target));
+        }
+    }
     mounts
-        .filter(|it| {
-            scope != WriterScope::Away || project.mount_class(it.source) != MountClass::Data
-        })
-        .filter_map(|mount| Some((project.local_place(mount)?, mount.target)))
-        .collect()
 }
 
 /// Returns the places to which only the project may write: its data, and mounts without a class.
 /// Stacks often share a folder of another class, such as one for downloads.
 fn exclusive_places(project: &Project, scope: WriterScope) -> Vec<UnprotectedPlace> {
-    let place = |mount: Mount<'_>| {
+    let mut places = Vec::new();
+    for mount in project.service_mounts() {
         let Some(record) = project.mounts.get(mount.source) else {
-            return project.local_place(mount);
+            places.extend(project.local_place(mount));
+            continue;
         };
         if record.class != MountClass::Data || scope == WriterScope::Away || mount.is_read_only {
-            return None;
+            continue;
         }
-        record.volume.clone().map(UnprotectedPlace::Volume).or_else(|| project.local_place(mount))
-    };
-    project.service_mounts().filter_map(place).collect()
+
+        match &record.volume {
+            Some(volume) => places.push(UnprotectedPlace::Volume(volume.clone())),
+            None => places.extend(project.local_place(mount)),
+        }
+    }
+    places
 }
 
-/// Returns `true` if one path contains the other. The root does not count: monitors mount it.
+/// Returns `true` if one path contains the other, once links are resolved.
 fn overlaps(first: &str, second: &str) -> bool {
-    let resolve = |path: &str| std::fs::canonicalize(path).unwrap_or_else(|_| PathBuf::from(path));
-    let contains =
-        |outer: &Path, inner: &Path| outer.parent().is_some() && inner.starts_with(outer);
-    let (first, second) = (resolve(first), resolve(second));
+    let first = fs::canonicalize(first).unwrap_or_else(|_| PathBuf::from(first));
+    let second = fs::canonicalize(second).unwrap_or_else(|_| PathBuf::from(second));
     contains(&first, &second) || contains(&second, &first)
+}
+
+/// Returns `true` if `inner` lies in `outer`. The root does not count, because monitoring tools
+/// mount it.
+fn contains(outer: &Path, inner: &Path) -> bool {
+    let is_root = outer.parent().is_none();
+    !is_root && inner.starts_with(outer)
 }
 
 #[cfg(test)]

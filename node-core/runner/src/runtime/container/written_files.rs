@@ -1,7 +1,8 @@
 //! Files that a container wrote outside of its volumes.
 //!
-//! They are taken from an export of the whole container. For a request of single paths, Docker
-//! would mount the volumes again, and create each folder of the computer that is missing.
+//! These files would be lost with the container, so the clean-up copies them before it removes the
+//! container. They are taken from an export of the whole container. For a request of single paths,
+//! Docker would mount the volumes again, and create each folder of the computer that is missing.
 
 use std::{
     collections::BTreeSet,
@@ -20,15 +21,15 @@ use tokio::{sync::mpsc, task::spawn_blocking, time::timeout};
 
 use super::engine::{Engine, EngineError, no_response};
 
-/// Label with the files that were copied into a container from its compose text, one on each line.
+/// Label that lists the files copied into a container from its compose file, one per line.
 pub(super) const INLINE_FILES_LABEL: &str = "covey.files";
-/// Paths whose files are temporary by convention, or belong to the engine. `/tmp` is not among them,
-/// because some servers keep their data there by default.
+/// Paths whose files are temporary by convention, or belong to the engine. `/tmp` is not among
+/// them, because some servers keep their data there by default.
 const TEMPORARY_PATHS: [&str; 7] =
     ["/dev", "/etc/mtab", "/proc", "/run", "/sys", "/var/cache", "/var/run"];
 /// Like [`TEMPORARY_PATHS`], for names in any folder.
 const TEMPORARY_NAMES: [&str; 2] = ["__pycache__", "docker-init"];
-/// Folders that count as changed in most containers, also without a new file.
+/// Folders that count as changed in most containers, even without a new file.
 const TOUCHED_FOLDERS: [&str; 2] = ["/etc", "/tmp"];
 /// Timeout for one container: some gigabytes on an SD card.
 const COPY_TIMEOUT: Duration = Duration::from_hours(1);
@@ -44,6 +45,7 @@ const QUEUE_CAPACITY: usize = 8;
 #[serde(rename_all = "PascalCase")]
 struct PathChange {
     path: PathBuf,
+    /// 0 if the path was modified, 1 if it was added, and 2 if it was deleted.
     kind: u8,
 }
 
@@ -51,12 +53,13 @@ struct PathChange {
 #[derive(Debug)]
 struct ExportReader {
     parts: mpsc::Receiver<Bytes>,
+    /// Unread rest of the latest part.
     current: Bytes,
 }
 
 impl Engine {
-    /// Copies the files that an ended container wrote to the new folder `target`. Returns their size
-    /// in bytes.
+    /// Copies the files that an ended container wrote to the new folder `target`. Returns their
+    /// size in bytes.
     pub(super) async fn copy_written_files(&self, id: &str, target: PathBuf) -> io::Result<u64> {
         let copy = async {
             let paths = match self.written_paths(id).await {
@@ -73,25 +76,35 @@ impl Engine {
             });
             let export = self.export(id, sender).await;
             let size = extraction.await?;
-            export.map_err(io::Error::other).and(size)
+
+            // A failed export also breaks the extraction, so its error is the one to report.
+            export.map_err(io::Error::other)?;
+            size
         };
+
         timeout(COPY_TIMEOUT, copy).await?
     }
 
-    /// Returns the paths that a container has written outside of its mounts, without the leading `/`.
+    /// Returns the paths that a container wrote outside of its mounts, without the leading `/`.
     pub(super) async fn written_paths(&self, id: &str) -> Result<BTreeSet<PathBuf>, EngineError> {
         let description: Value = self.get(&format!("/containers/{id}/json")).await?;
+
         let response =
             self.request(Method::GET, &format!("/containers/{id}/changes"), None).await?;
         let body = Limited::new(response.into_body(), MAX_CHANGES_LEN).collect().await;
         let changes: Option<Vec<PathChange>> =
             serde_json::from_slice(&body.map_err(no_response)?.to_bytes()).map_err(no_response)?;
 
-        let mounts = description.get("Mounts").and_then(Value::as_array).into_iter().flatten();
-        let mut mounts: Vec<&str> =
-            mounts.filter_map(|it| it.get("Destination")?.as_str()).collect();
+        // The engine also lists mount points and inline files, which the container did not write.
+        let mut mounts: Vec<&str> = Vec::new();
+        if let Some(Value::Array(entries)) = description.get("Mounts") {
+            mounts.extend(entries.iter().filter_map(|mount| mount.get("Destination")?.as_str()));
+        }
         let inline_files = description.pointer(&format!("/Config/Labels/{INLINE_FILES_LABEL}"));
-        mounts.extend(inline_files.and_then(Value::as_str).unwrap_or_default().lines());
+        if let Some(Value::String(paths)) = inline_files {
+            mounts.extend(paths.lines());
+        }
+
         Ok(select(&changes.unwrap_or_default(), &mounts))
     }
 
@@ -99,10 +112,10 @@ impl Engine {
     async fn export(&self, id: &str, sender: mpsc::Sender<Bytes>) -> Result<(), EngineError> {
         let path = format!("/containers/{id}/export");
         let mut body = self.request(Method::GET, &path, None).await?.into_body();
+
         while let Some(frame) = body.frame().await {
-            if let Ok(bytes) = frame.map_err(no_response)?.into_data()
-                && sender.send(bytes).await.is_err()
-            {
+            let Ok(bytes) = frame.map_err(no_response)?.into_data() else { continue };
+            if sender.send(bytes).await.is_err() {
                 break;
             }
         }
@@ -125,19 +138,24 @@ impl Read for ExportReader {
 fn select(changes: &[PathChange], mounts: &[&str]) -> BTreeSet<PathBuf> {
     const DELETED: u8 = 2;
 
+    // The list does not say which paths are folders, but the parent of any other entry is a folder.
     let parents = changes.iter().filter_map(|change| change.path.parent());
     let known_folders = mounts.iter().copied().chain(TOUCHED_FOLDERS).map(Path::new);
     let folders: BTreeSet<&Path> = parents.chain(known_folders).collect();
-    let is_temporary = |path: &Path| {
-        TEMPORARY_PATHS.iter().any(|temporary| path.starts_with(temporary))
-            || path.iter().any(|part| TEMPORARY_NAMES.iter().any(|name| part == *name))
-    };
 
-    let paths = changes.iter().filter(|it| it.kind != DELETED).map(|it| it.path.as_path());
-    paths
-        .filter(|path| !folders.contains(path) && !is_temporary(path))
-        .map(|path| path.strip_prefix("/").unwrap_or(path).to_owned())
-        .collect()
+    let mut files = BTreeSet::new();
+    for change in changes {
+        let path = change.path.as_path();
+        if change.kind != DELETED && !folders.contains(path) && !is_temporary(path) {
+            files.insert(path.strip_prefix("/").unwrap_or(path).to_owned());
+        }
+    }
+    files
+}
+
+fn is_temporary(path: &Path) -> bool {
+    TEMPORARY_PATHS.iter().any(|temporary| path.starts_with(temporary))
+        || path.iter().any(|part| TEMPORARY_NAMES.iter().any(|name| part == *name))
 }
 
 /// Returns the bytes that `target` may take: the reserve of its disk stays free for snapshots.

@@ -1,4 +1,8 @@
 //! Data folder of an instance that takes over running containers, or leaves them running.
+//!
+//! The containers of a stack keep running through a restart of the node, and some of them through
+//! an update. Their folder is in use all that time, so the old instance *detaches* from it instead
+//! of closing it, and the new instance *attaches* to it instead of preparing it.
 
 use std::io;
 
@@ -7,7 +11,6 @@ use tokio::sync::mpsc;
 
 use super::InstanceFolder;
 use crate::runtime::{
-    folders::DataFolders,
     host_state::HostInner,
     instance::Instance,
     lifecycle::{TerminateOrder, ended_by},
@@ -22,19 +25,25 @@ impl InstanceFolder {
         context: RunContext<'_>,
         orders: &mut mpsc::Receiver<TerminateOrder>,
     ) -> Result<DataStart, ExitReason> {
-        let not_started = |error: String| ExitReason::NotStarted { error };
         let receive = async {
-            DataStart::from_state(&context.instance.handoff.as_ref()?.wait_for_state().await?)
+            let handoff = context.instance.handoff.as_ref()?;
+            let state = handoff.wait_for_state().await?;
+            DataStart::from_state(&state)
         };
-        let start = tokio::select! {
+        let received = tokio::select! {
             biased;
             order = orders.recv() => return Err(ended_by(order)),
-            start = receive => start.ok_or_else(|| not_started("it got no data".to_owned()))?,
+            received = receive => received,
+        };
+        let Some(start) = received else {
+            return Err(ExitReason::NotStarted { error: "it got no data".to_owned() });
         };
 
-        let (name, own_start) = (context.spec.name.clone(), start.clone());
-        let result = host.on_disk(move |folders| folders.attach(&name, &own_start)).await;
-        result.map_err(|error| not_started(error.to_string()))?;
+        let name = context.spec.name.clone();
+        let own_start = start.clone();
+        host.on_disk(move |folders| folders.attach(&name, &own_start))
+            .await
+            .map_err(|error| ExitReason::NotStarted { error: error.to_string() })?;
         host.report_data(&context.spec.name, DataOutcome::Done).await;
 
         self.log.get_or_init(|| context.log.clone());
@@ -44,8 +53,8 @@ impl InstanceFolder {
         Ok(start)
     }
 
-    /// Takes the snapshot to which a failed update returns, and marks the later ones. Does nothing
-    /// if `start` has no trial, or that trial has begun.
+    /// Takes the snapshot to which a failed update returns, and marks later snapshots as part of
+    /// the update's trial. Does nothing if `start` has no trial, or that trial has already begun.
     pub(crate) async fn begin_trial(
         &self,
         host: &HostInner,
@@ -62,6 +71,7 @@ impl InstanceFolder {
         if !self.snapshot(host, instance).await? {
             return Err(io::Error::other("the stack is stopping"));
         }
+
         let node = host.node;
         host.update_catalog(name.clone(), move |catalog| catalog.open(node, &start)).await?;
         host.report_data(name, DataOutcome::Verified).await;
@@ -73,10 +83,11 @@ impl InstanceFolder {
         *self.has_ended.lock().await = true;
 
         let name = instance.name.clone();
-        let detach = move |folders: &DataFolders| {
+        let detachment = host.on_disk(move |folders| {
             folders.detach(&name);
             Ok(())
-        };
-        let _runtime_gone = host.on_disk(detach).await;
+        });
+        // This fails only while the runtime shuts down.
+        let _ = detachment.await;
     }
 }

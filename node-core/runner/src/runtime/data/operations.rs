@@ -1,9 +1,13 @@
 //! Operations on data folders that run on a blocking thread, or fetch files from other nodes.
+//!
+//! The methods of `DataFolders` block, so async code calls them through `on_disk`. It then reports
+//! the agent's *catalog*, the list of its snapshots on this node, to the node's state machine. To
+//! *stage* a snapshot is to write its files beside the data folder, so that a start is quick.
 
 use std::{io, sync::Arc};
 
 use covey_types::{
-    Name,
+    ContentId, Name, NodeId,
     agent::{Catalog, DataOutcome, DataReport, DataSnapshot, SnapshotFiles},
 };
 
@@ -33,29 +37,48 @@ impl HostInner {
         &self,
         name: &Name,
         snapshot: &DataSnapshot,
-        sources: &[covey_types::NodeId],
+        sources: &[NodeId],
     ) -> Result<(), FetchError> {
-        let size = snapshot.files.size;
-        let to_fetch_error = |error: io::Error| FetchError::Store(error.to_string());
+        // Nothing else protects the fetched files from eviction until the catalog names them.
         let _guard = self.programs.folders.guard();
+
         let trees: Vec<_> = snapshot.trees().collect();
-        for content in trees {
-            loop {
-                let result = self.programs.agent_api.fetch(content, sources.to_vec()).await;
-                let agent = name.clone();
-                let shed = move |folders: &DataFolders| {
-                    folders.shed_for_fetch(&agent, content, size).map_err(io::Error::other)
-                };
-                if !matches!(result, Err(FetchError::Full(_)))
-                    || !self.on_disk(shed).await.map_err(to_fetch_error)?
-                {
-                    break result?;
-                }
-            }
+        for tree in trees {
+            self.fetch_tree(name, tree, snapshot.files.size, sources).await?;
         }
+
         let name = name.clone();
         let snapshot = snapshot.clone();
-        self.on_disk(move |folders| folders.add(&name, snapshot)).await.map_err(to_fetch_error)
+        self.on_disk(move |folders| folders.add(&name, snapshot))
+            .await
+            .map_err(|error| FetchError::Store(error.to_string()))
+    }
+
+    /// Fetches one tree of a snapshot of `size` bytes, and makes room for it if necessary.
+    async fn fetch_tree(
+        &self,
+        name: &Name,
+        tree: ContentId,
+        size: u64,
+        sources: &[NodeId],
+    ) -> Result<(), FetchError> {
+        loop {
+            let result = self.programs.agent_api.fetch(tree, sources.to_vec()).await;
+            if !matches!(result, Err(FetchError::Full(_))) {
+                return result;
+            }
+
+            let agent = name.clone();
+            let has_made_room = self
+                .on_disk(move |folders| {
+                    folders.shed_for_fetch(&agent, tree, size).map_err(io::Error::other)
+                })
+                .await
+                .map_err(|error| FetchError::Store(error.to_string()))?;
+            if !has_made_room {
+                return result;
+            }
+        }
     }
 
     /// Stages the files of a stored snapshot. A failure is only logged, because it merely slows
@@ -76,12 +99,13 @@ impl HostInner {
         tokio::task::spawn_blocking(move || operation(&folders)).await.map_err(io::Error::other)?
     }
 
-    /// Fetches a snapshot and reports the outcome. A standby node also stages its files.
+    /// Fetches a snapshot and reports the outcome. The standby, the node on which the agent would
+    /// continue after a failure, also stages the files.
     pub(crate) async fn fetch(
         &self,
         name: &Name,
         snapshot: &DataSnapshot,
-        sources: &[covey_types::NodeId],
+        sources: &[NodeId],
         is_standby: bool,
     ) {
         let outcome = match self.store_snapshot(name, snapshot, sources).await {
@@ -89,15 +113,18 @@ impl HostInner {
             Err(FetchError::Unavailable(_)) => DataOutcome::Unavailable,
             Err(error) => DataOutcome::Refused(error.to_string()),
         };
+
         if is_standby && outcome == DataOutcome::Fetched {
             // Reports the new catalog before the staging, so that the snapshot already counts as
             // replicated. The outcome, which allows the next fetch, is reported afterwards.
             self.report_data(name, DataOutcome::Done).await;
             self.stage(name, snapshot.files).await;
         }
+
         self.report_data(name, outcome).await;
     }
 
+    /// Changes the catalog of an agent durably.
     pub(crate) async fn update_catalog(
         &self,
         name: Name,

@@ -1,4 +1,8 @@
 //! Steps of an instance whose data is in the original folders of a stack.
+//!
+//! The *original folders* are the user's own folders on the stack's home computer. While the stack
+//! runs elsewhere they become outdated, and a person may change them. Such *edits* must not be
+//! overwritten when the stack returns, so they have to be told from the stack's own last writes.
 
 use std::time::Duration;
 
@@ -36,24 +40,34 @@ pub(super) async fn check_return(
     let result = check.await;
     host.report_data(name, DataOutcome::Done).await;
 
-    // A failed start would exclude this node for minutes after the cause has gone. That is needed
+    // A `Store` error would exclude this node for minutes after the cause has gone. That is needed
     // neither for edits, which exclude it by themselves, nor while the stack runs elsewhere.
-    let edits = host.programs.folders.check_unedited(name);
-    edits.map_err(|error| FetchError::Unavailable(error.to_string()))?;
+    if let Err(error) = host.programs.folders.check_unedited(name) {
+        return Err(FetchError::Unavailable(error.to_string()));
+    }
+
     let runs_elsewhere = handoff.wait_for_state().now_or_never().is_none();
-    let to_error = if runs_elsewhere { FetchError::Unavailable } else { FetchError::Store };
-    result.map_err(|error| to_error(error.to_string()))
+    match result {
+        Ok(()) => Ok(()),
+        Err(error) if runs_elsewhere => Err(FetchError::Unavailable(error.to_string())),
+        Err(error) => Err(FetchError::Store(error.to_string())),
+    }
 }
 
 /// Keeps recording that an instance runs on original folders; returns at once for other folders.
-/// Each record ends before a takeover, so that any later change counts as an edit.
+///
+/// Each record expires shortly before another node could take over, so that any later change counts
+/// as an edit.
 pub(super) async fn expect_writes(host: &HostInner, name: &Name, folder: &DataFolder) {
     let agent = name.clone();
-    if !host.on_disk(move |folders| Ok(folders.has_grants(&agent))).await.unwrap_or(false) {
+    let has_originals =
+        host.on_disk(move |folders| Ok(folders.has_grants(&agent))).await.unwrap_or(false);
+    if !has_originals {
         return;
     }
 
-    let span = Duration::from_secs(folder.takeover_after_s).max(MIN_WRITE_SPAN) / 10 * 9;
+    let takeover_delay = Duration::from_secs(folder.takeover_after_s).max(MIN_WRITE_SPAN);
+    let span = takeover_delay / 10 * 9;
     loop {
         let agent = name.clone();
         if let Err(error) = host.on_disk(move |folders| folders.expect_writes(&agent, span)).await {

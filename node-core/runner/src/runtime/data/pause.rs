@@ -1,4 +1,7 @@
 //! Pause of a program, or of some services of a stack, for the second pass of a snapshot.
+//!
+//! The first pass stores most changes while the program runs. The second pass only has to capture
+//! what has changed since, so the pause is short, and the snapshot still shows a single instant.
 
 use std::{
     collections::BTreeSet,
@@ -6,7 +9,7 @@ use std::{
     time::{Duration, Instant},
 };
 
-use covey_types::{Wall, agent::SnapshotFiles};
+use covey_types::{ContentId, Wall, agent::SnapshotFiles};
 
 use crate::runtime::{
     host_state::HostInner,
@@ -15,14 +18,19 @@ use crate::runtime::{
     workload::Workload,
 };
 
-/// Files of one instant, with the start and the duration of the pause in which they were read.
-type PausedFiles = (SnapshotFiles, (Wall, Duration));
+/// Files of one instant, and the pause in which they were read.
+#[derive(Debug)]
+pub(super) struct PausedFiles {
+    pub(super) files: SnapshotFiles,
+    pub(super) paused_at: Wall,
+    pub(super) paused_for: Duration,
+}
 
 /// Reads the files of one instant, after a first pass has found `scanned`.
 ///
-/// Of a stack, only the services pause whose files have changed. The files of the others are the
-/// same before and during that pause, and so belong to the same instant. If they are not, all
-/// services pause for another pass.
+/// In a stack, only the services whose files have changed are paused. If the files of the other
+/// services are the same before and during that pause, they belong to the same instant. Otherwise
+/// all services are paused for another pass.
 pub(super) async fn read_instant(
     host: &HostInner,
     instance: &Instance,
@@ -33,22 +41,35 @@ pub(super) async fn read_instant(
         Workload::Containers(containers) => containers.data_paths(),
         Workload::Program(_) => BTreeSet::new(),
     };
-    let changes = |before, after, paths| {
-        host.on_disk(move |folders| Ok(folders.changed_paths(before, after, paths)))
-    };
 
     if paths.len() > 1 {
         let catalog = host.programs.folders.catalog(&instance.name);
         let last = catalog.folder_snapshot().map(|snapshot| snapshot.files.content);
-        let idle = &paths - &changes(last, scanned.content, paths.clone()).await?;
+        let changed = changed_paths(host, last, scanned.content, paths.clone()).await?;
+        let idle = &paths - &changed;
+
         if !idle.is_empty()
-            && let Ok((files, pause)) = read_paused(host, instance, workload, &idle).await
-            && changes(Some(scanned.content), files.content, idle).await?.is_empty()
+            && let Ok(paused) = read_paused(host, instance, workload, &idle).await
         {
-            return Ok((files, pause));
+            let changed_meanwhile =
+                changed_paths(host, Some(scanned.content), paused.files.content, idle).await?;
+            if changed_meanwhile.is_empty() {
+                return Ok(paused);
+            }
         }
     }
+
     read_paused(host, instance, workload, &BTreeSet::new()).await
+}
+
+/// Returns the `paths` at which two trees differ; all of them if that is unknown.
+async fn changed_paths(
+    host: &HostInner,
+    before: Option<ContentId>,
+    after: ContentId,
+    paths: BTreeSet<String>,
+) -> io::Result<BTreeSet<String>> {
+    host.on_disk(move |folders| Ok(folders.changed_paths(before, after, paths))).await
 }
 
 /// Reads the files during a pause. Services that write only to the `idle` paths keep running.
@@ -58,7 +79,11 @@ async fn read_paused(
     workload: &Workload,
     idle: &BTreeSet<String>,
 ) -> io::Result<PausedFiles> {
-    let (taken, start) = (host.programs.folders.now(), Instant::now());
+    let paused_at = host.programs.folders.now();
+    let start = Instant::now();
+
+    // This future does nothing until it is awaited during the pause. Its error is returned only
+    // after the workload has been resumed.
     let name = instance.name.clone();
     let freeze = host.on_disk(move |folders| folders.freeze(&name));
 
@@ -67,7 +92,8 @@ async fn read_paused(
         Workload::Containers(containers) => {
             containers.pause(idle).await.map_err(io::Error::other)?;
             let frozen = freeze.await;
-            containers.resume().await.map_err(io::Error::other).and(frozen)
+            containers.resume().await.map_err(io::Error::other)?;
+            frozen?
         }
         Workload::Program(group) => {
             instance.signal(GroupSignal::Pause);
@@ -77,13 +103,13 @@ async fn read_paused(
                 Err(error) => Err(io::Error::other(error)),
             };
             instance.signal(GroupSignal::Resume);
-            frozen
+            frozen?
         }
-    }?;
+    };
     drop(paused_commands);
-    let pause = (taken, start.elapsed());
+    let paused_for = start.elapsed();
 
     let name = instance.name.clone();
     let files = host.on_disk(move |folders| folders.store_frozen(&name, frozen)).await?;
-    Ok((files, pause))
+    Ok(PausedFiles { files, paused_at, paused_for })
 }

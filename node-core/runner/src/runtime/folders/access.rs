@@ -1,8 +1,9 @@
 //! Access to files of other users, which the containers of a project write.
 //!
-//! A node without root reads such a folder through the proxy. It writes and deletes only staged and
-//! discarded files, which it first reclaims if they belong to others. The owners are restored before
-//! the staged files become the folder, so a folder in use never has wrong owners.
+//! A node without root reads such a folder through the *proxy*, a helper that the container engine
+//! runs as `root`. The node writes and deletes only staged and discarded files. If these belong to
+//! others, it first *reclaims* them: the proxy makes the node's user their owner. The owners are
+//! restored before the staged files become the folder, so a folder in use never has wrong owners.
 
 use std::{
     fmt::Debug,
@@ -38,55 +39,62 @@ pub(crate) trait ProxySource: Debug + Send + Sync {
 }
 
 impl DataFolders {
-    /// Deletes a folder below the root, also one with files of other users.
+    /// Deletes a folder below the root, even if it has files of other users.
     pub(crate) fn remove(&self, path: &Path) -> io::Result<()> {
         self.reclaiming(path, || folder::remove(path))
     }
 
-    /// Runs an operation on the folder `path`. If it is denied, reclaims the folder and runs it again.
+    /// Runs an operation on the folder `path`. After a denial, reclaims the folder and tries again.
     pub(super) fn reclaiming(
         &self,
         path: &Path,
         operation: impl Fn() -> io::Result<()>,
     ) -> io::Result<()> {
-        match (operation(), &self.proxy) {
-            (Err(error), Some(proxy)) if error.kind() == ErrorKind::PermissionDenied => {
-                let result = proxy.running(&self.root).and_then(|proxy| proxy.reclaim(path));
-                result.map_err(|cause| io::Error::other(format!("{error}; {cause}")))?;
-                operation()
-            }
-            (result, _) => result,
-        }
+        let denial = match operation() {
+            Err(error) if error.kind() == ErrorKind::PermissionDenied => error,
+            result => return result,
+        };
+        let Some(source) = &self.proxy else { return Err(denial) };
+
+        source
+            .running(&self.root)
+            .and_then(|proxy| proxy.reclaim(path))
+            .map_err(|cause| io::Error::other(format!("{denial}; {cause}")))?;
+        operation()
     }
 
     /// Returns the proxy through which the folder of an agent must be read, if it needs one.
     pub(super) fn proxy_for(&self, name: &Name) -> io::Result<Option<FileProxy>> {
-        match &self.proxy {
-            Some(proxy) if self.agent_path(name).join(FOREIGN).try_exists()? => {
-                proxy.running(&self.root).map(Some)
-            }
-            Some(_) | None => Ok(None),
+        if self.proxy.is_some() && self.agent_path(name).join(FOREIGN).try_exists()? {
+            self.running_proxy()
+        } else {
+            Ok(None)
         }
     }
 
     /// Returns the proxy, if the node needs one for files of other users.
     pub(super) fn running_proxy(&self) -> io::Result<Option<FileProxy>> {
-        self.proxy.as_ref().map(|proxy| proxy.running(&self.root)).transpose()
+        let Some(source) = &self.proxy else { return Ok(None) };
+        source.running(&self.root).map(Some)
     }
 
-    /// Records durably that containers are about to write to the folder. Fails if the node could not
-    /// take snapshots of their files.
+    /// Records durably that containers are about to write to the folder. Fails if the node could
+    /// not take snapshots of their files.
     pub(super) fn expect_owners(&self, name: &Name, owners: FileOwners) -> io::Result<()> {
-        let path = self.agent_path(name);
         if owners == FileOwners::Node {
             return Ok(());
         }
+
+        let path = self.agent_path(name);
         if !path.join(FOREIGN).try_exists()? {
             folder::create_private(&path)?;
             File::create(path.join(FOREIGN))?;
             folder::sync(&path)?;
         }
-        self.proxy_for(name).map(drop)
+
+        // Starting the proxy now reveals a failure before the containers have written anything.
+        self.proxy_for(name)?;
+        Ok(())
     }
 
     /// Gives the staged files the owners that the snapshot `content` records.
@@ -97,6 +105,7 @@ impl DataFolders {
         owners: FileOwners,
     ) -> io::Result<()> {
         let Some(proxy) = self.proxy_for(name)? else { return Ok(()) };
+
         let staged = self.agent_path(name).join(STAGED);
         match (owners, content) {
             (FileOwners::Containers, Some(content)) => {

@@ -1,4 +1,8 @@
 //! First data folder of a program that has run without one.
+//!
+//! When a program without a data folder ends, the files that it wrote are set aside as a
+//! *leftover*. If its agent then gets a data folder, that folder begins as the latest leftover, so
+//! that the program finds its files again.
 
 use std::{fs, io};
 
@@ -19,34 +23,40 @@ impl DataFolders {
         set: DataSetId,
     ) -> io::Result<()> {
         // A removed agent of this name may have left its folder.
-        if let Some(former) =
-            self.catalog(name).folder.as_ref().filter(|former| former.version.set != set)
+        if let Some(former) = &self.catalog(name).folder
+            && former.version.set != set
         {
             self.retire(name, &former.version)?;
         }
 
         let agent_entry = self.agent_entry(name);
         let _folder = agent_entry.folder.lock();
-        let (agent_path, path) = (self.agent_path(name), self.path(name));
+        let agent_path = self.agent_path(name);
+        let path = self.path(name);
+
         let origin = LeftoverOrigin::Agent(name.clone());
         let latest = leftovers.list().into_iter().rfind(|leftover| leftover.origin == origin);
-        let Some(leftover) = latest.filter(|leftover| leftover.at >= since) else { return Ok(()) };
-        if path.try_exists()? {
+        let Some(leftover) = latest else { return Ok(()) };
+        if leftover.at < since || path.try_exists()? {
             return Ok(());
         }
 
         self.update(name, |catalog| catalog.folder = None)?;
         folder::create_private(&agent_path)?;
         match fs::rename(&leftover.path, &path) {
+            // A leftover on another disk is copied through the store, and then renamed into place.
             Err(error) if error.kind() == io::ErrorKind::CrossesDevices => {
                 let _guard = self.guard();
                 let _staging = agent_entry.staging.lock();
-                self.write_staged(name, Some(self.store_leftover(&leftover)?))?;
+                let tree = self.store_leftover(&leftover)?;
+                self.write_staged(name, Some(tree))?;
                 fs::rename(agent_path.join(STAGED), &path)?;
             }
             result => result?,
         }
         folder::sync(&agent_path)?;
+
+        tracing::info!(agent = %name, "leftover files became the data folder");
         leftovers.remove(&leftover.path)
     }
 }

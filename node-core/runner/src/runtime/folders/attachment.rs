@@ -1,4 +1,7 @@
 //! Open folders that pass from one instance of a stack to the next, while its containers run.
+//!
+//! This happens after a restart of the node, and in an update. The containers keep writing, so only
+//! the catalog changes, and never a file of the folder.
 
 use std::{collections::BTreeSet, io};
 
@@ -10,7 +13,9 @@ use covey_types::{
 use super::DataFolders;
 
 impl DataFolders {
-    /// Takes over an open folder, and touches none of its files. A trial of `start` does not begin.
+    /// Takes over an open folder, and touches none of its files.
+    ///
+    /// If `start` is for an update, the trial of that update does not begin yet.
     ///
     /// # Errors
     ///
@@ -18,17 +23,19 @@ impl DataFolders {
     pub(crate) fn attach(&self, name: &Name, start: &DataStart) -> io::Result<()> {
         let agent_entry = self.agent_entry(name);
         let mut folder = agent_entry.folder.lock();
+
         let is_open = self.catalog(name).folder.as_ref().is_some_and(FolderState::is_open);
         if !is_open || start.undoes_trial || !self.has_folder_for(name, start) {
             return Err(io::Error::other("its containers have to stop first"));
         }
 
-        // A full disk does no harm, because the stored catalog marks the folder as open.
-        let _unchanged = self.update(name, |catalog| {
+        // An error, as on a full disk, does no harm: the stored catalog marks the folder as open.
+        let _ = self.update(name, |catalog| {
             let trial = catalog.trial;
             catalog.open(self.node, &DataStart { before_update: None, ..start.clone() });
             catalog.trial = trial;
         });
+
         folder.has_instance = true;
         Ok(())
     }
@@ -38,14 +45,14 @@ impl DataFolders {
         self.agent_entry(name).folder.lock().has_instance = false;
     }
 
-    /// Returns those of `paths` at which two trees differ; all of them if that is unknown.
+    /// Returns the `paths` at which two trees differ; all of them if that is unknown.
     pub(crate) fn changed_paths(
         &self,
         before: Option<ContentId>,
         after: ContentId,
         paths: BTreeSet<String>,
     ) -> BTreeSet<String> {
-        let changed = before.and_then(|id| self.content.changed_paths(id, after, &paths).ok());
-        changed.unwrap_or(paths)
+        let Some(before) = before else { return paths };
+        self.content.changed_paths(before, after, &paths).unwrap_or(paths)
     }
 }

@@ -1,6 +1,9 @@
 //! Changes that people make to the original folders of a stack while no instance uses them.
 //!
-//! After a crash, only the times of files tell such edits from the last writes of the instance.
+//! The *original folders* are the user's own folders on the stack's home computer. If they are
+//! edited while the stack runs elsewhere, a person has to decide about the edits before the stack
+//! returns. After a crash, only the times of files tell edits from the last writes of the instance:
+//! a change within the *crash window* is attributed to the instance.
 
 use std::{
     fs::{self, File},
@@ -11,20 +14,22 @@ use std::{
 use covey_blobs::{ContentError, FileChange};
 use covey_types::{
     ContentId, DurationExt as _, Name, Wall,
-    agent::{Capture, Catalog, CrashWindow, DataSnapshot, SnapshotCause},
+    agent::{Capture, CrashWindow, DataSnapshot, SnapshotCause},
 };
 
 use super::DataFolders;
 
 /// Name of an empty file whose modification time is the end of the [`CrashWindow`].
 const WRITES_UNTIL: &str = "writes-until";
-/// Age that the time of a file may have at a write through mapped memory, in milliseconds: twice the
-/// delay after which Linux writes dirty pages back.
+/// How far the time of a file may lag behind a write through mapped memory, in milliseconds: twice
+/// the delay after which Linux writes dirty pages back.
 const MAPPED_TIME_LAG_MS: u64 = 60_000;
 
 impl DataFolders {
-    /// Records that the running instance may write to original folders for another `span`. The record
-    /// is not synced: if it is lost, the last writes count as edits, and a person decides.
+    /// Records that the running instance may write to original folders for another `span`.
+    ///
+    /// The record is not synced: if it is lost, the last writes count as edits, and a person
+    /// decides.
     pub(crate) fn expect_writes(&self, name: &Name, span: Duration) -> io::Result<()> {
         let end = SystemTime::now().checked_add(span).ok_or(io::ErrorKind::InvalidInput)?;
         File::create(self.agent_path(name).join(WRITES_UNTIL))?.set_modified(end)
@@ -50,43 +55,61 @@ impl DataFolders {
     /// records nothing, for any other capture.
     pub(super) fn record_edits(&self, name: &Name, capture: &Capture) -> io::Result<bool> {
         let catalog = self.catalog(name);
-        let Some((folder, parent)) = catalog.folder.as_ref().zip(catalog.folder_snapshot()) else {
+        let (Some(folder), Some(parent)) = (&catalog.folder, catalog.folder_snapshot()) else {
             return Ok(false);
         };
-        if folder.is_open() && capture.cause != SnapshotCause::Crashed || !self.has_grants(name) {
+
+        let is_of_instance = folder.is_open() && capture.cause != SnapshotCause::Crashed;
+        if is_of_instance || !self.has_grants(name) {
             return Ok(false);
         }
 
-        let (before, after) = (parent.files.content, capture.files.content);
+        let before = parent.files.content;
+        let after = capture.files.content;
         if catalog.is_unchanged(&capture.files) {
             if !catalog.is_folder_outdated() {
                 return Ok(false);
             }
+
             if !self.content.differs_in_modes(before, after).unwrap_or(false) {
-                // An amendment would pass the owners and times of old files on to an idle stack.
+                // At most owners and times differ. Recording them would pass the metadata of
+                // outdated files on to an idle stack.
                 let unchanged = Capture { files: parent.files, ..*capture };
-                return self.update(name, |catalog| catalog.capture(&unchanged)).map(|_| true);
+                self.update(name, |catalog| catalog.capture(&unchanged))?;
+                return Ok(true);
             }
         }
 
-        let crash = folder.is_open().then(|| self.crash_window(name, parent, capture));
-        if crash.is_some_and(|window| self.is_within(window, before, after).unwrap_or(false)) {
+        // A folder that is still open was left by a crash, whose last writes are no edits.
+        let crash =
+            if folder.is_open() { Some(self.crash_window(name, parent, capture)) } else { None };
+        if let Some(window) = crash
+            && self.is_within(window, before, after).unwrap_or(false)
+        {
             return Ok(false);
         }
-        let record = |catalog: &mut Catalog| catalog.capture_edits(capture, crash);
-        self.update(name, record).map(|_| true)
+
+        self.update(name, |catalog| catalog.capture_edits(capture, crash))?;
+        Ok(true)
     }
 
+    /// Returns the time in which a crashed instance may have written after its snapshot `parent`.
     fn crash_window(&self, name: &Name, parent: &DataSnapshot, capture: &Capture) -> CrashWindow {
-        let record = fs::metadata(self.agent_path(name).join(WRITES_UNTIL)).ok();
-        let end = record.and_then(|file| file.modified().ok()?.duration_since(UNIX_EPOCH).ok());
-        let mut until = end.map_or(parent.taken, |end| Wall(end.saturating_millis()));
+        let mut until = self.writes_until(name).unwrap_or(parent.taken);
+
         // No instance outlives a restart of its computer.
         if capture.boot_time > parent.taken {
             until = until.min(capture.boot_time);
         }
 
         CrashWindow { from: Wall(parent.taken.0.saturating_sub(MAPPED_TIME_LAG_MS)), until }
+    }
+
+    /// Reads the time that [`Self::expect_writes`] has recorded last.
+    fn writes_until(&self, name: &Name) -> Option<Wall> {
+        let record = fs::metadata(self.agent_path(name).join(WRITES_UNTIL)).ok()?;
+        let since_epoch = record.modified().ok()?.duration_since(UNIX_EPOCH).ok()?;
+        Some(Wall(since_epoch.saturating_millis()))
     }
 
     /// Returns `true` if all differences between two trees arose within `window`.
@@ -98,15 +121,17 @@ impl DataFolders {
     ) -> Result<bool, ContentError> {
         // A file that is deleted or moved changes only the time of its folder.
         let latest = self.content.last_modified(after)?;
-        if latest > Some(window.until) && latest != self.content.last_modified(before)? {
+        let has_later_change = latest.is_some_and(|at| at > window.until);
+        if has_later_change && latest != self.content.last_modified(before)? {
             return Ok(false);
         }
 
-        Ok(self.content.diff(before, after)?.iter().all(|change| match change {
+        let changes = self.content.diff(before, after)?;
+        Ok(changes.iter().all(|change| match change {
             FileChange::Changed { after, .. } => {
                 after.modified.is_none_or(|at| window.contains(at))
             }
-            FileChange::Added(file) => file.modified <= Some(window.until),
+            FileChange::Added(file) => file.modified.is_none_or(|at| at <= window.until),
             FileChange::Removed(_) => true,
         }))
     }

@@ -1,31 +1,46 @@
-//! Catalogs at the start of the node, and the snapshots of a damaged or missing one.
+//! Loading of the catalogs at the start of the node.
+//!
+//! A catalog lists the snapshots of one agent, whose files are in the content store. The store also
+//! knows which agent owns them. A damaged catalog can therefore be rebuilt, and an agent whose
+//! directory is missing, as on a disk that is not mounted, is not mistaken for a new agent.
 
 use std::{fs, io, sync::Arc};
 
 use covey_types::{
-    Name,
+    ContentId, Name,
     agent::{Capture, Catalog, SnapshotCause},
 };
 
 use super::{CATALOG, DataFolders, OWNER_PREFIX, SnapshotContext, files_of, owner_of};
 
 impl DataFolders {
-    /// Reads all catalogs. A data folder that none lists has an unknown lineage, and the next
+    /// Reads all catalogs. A data folder that no catalog lists has an unknown history, and the next
     /// instance adopts it.
     pub(super) fn load_catalogs(&self) {
-        for entry in fs::read_dir(&self.root).into_iter().flatten().flatten() {
-            if let Ok(name) = Name::new(&entry.file_name().to_string_lossy().replace('+', "/")) {
-                self.load_catalog(&name);
+        if let Ok(entries) = fs::read_dir(&self.root) {
+            for entry in entries.flatten() {
+                let text = entry.file_name().to_string_lossy().replace('+', "/");
+                if let Ok(name) = Name::new(&text) {
+                    self.load_catalog(&name);
+                }
             }
         }
 
+        // An agent that owns snapshots in the store, but was not found above, lacks its directory.
         let owners = self.content.owners_on_disk();
-        let names =
-            owners.iter().filter_map(|owner| Name::new(owner.strip_prefix(OWNER_PREFIX)?).ok());
-        self.missing.lock().extend(names.filter(|name| !self.agents.lock().contains_key(name)));
+        let mut missing = self.missing.lock();
+        for owner in &owners {
+            if let Some(text) = owner.strip_prefix(OWNER_PREFIX)
+                && let Ok(name) = Name::new(text)
+                && !self.agents.lock().contains_key(&name)
+            {
+                tracing::warn!(agent = %name, "directory of a data folder is missing");
+                missing.insert(name);
+            }
+        }
     }
 
-    /// Reads the catalog of an agent whose directory was missing, and then returns `true`.
+    /// Reads the catalog of an agent whose directory was missing. Returns `false` for other agents.
     ///
     /// # Errors
     ///
@@ -44,6 +59,8 @@ impl DataFolders {
                 path.display()
             )));
         }
+
+        tracing::info!(agent = %name, "directory of a data folder has appeared");
         self.load_catalog(name);
         Ok(missing.remove(name))
     }
@@ -52,30 +69,37 @@ impl DataFolders {
     ///
     /// # Errors
     ///
-    /// That is unknown, as for a link to a disk that is not mounted.
+    /// The answer is unknown, for example because the folder links to a disk that is not mounted.
     pub(super) fn folder_exists(&self, name: &Name) -> io::Result<bool> {
         let path = self.path(name);
-        match (path.try_exists()?, path.read_link()) {
-            (false, Ok(target)) => Err(io::Error::other(format!(
-                "{} is missing: mount its disk. If it is lost, delete the link {}",
-                target.display(),
-                path.display()
-            ))),
-            (exists, _) => Ok(exists),
+        if path.try_exists()? {
+            return Ok(true);
         }
+
+        let Ok(target) = path.read_link() else { return Ok(false) };
+        Err(io::Error::other(format!(
+            "{} is missing: mount its disk. If it is lost, delete the link {}",
+            target.display(),
+            path.display()
+        )))
     }
 
+    /// Reads the catalog of an agent, and corrects it for a folder or snapshots that have gone.
     fn load_catalog(&self, name: &Name) {
         let Some(mut catalog) = self.read_catalog(name) else { return };
 
         // Places keep their version, and `repair_places` restores the rest of their folder.
         let is_gone = matches!(self.folder_exists(name), Ok(false)) && !self.has_grants(name);
-        catalog.folder.take_if(|_| is_gone);
+        if is_gone {
+            catalog.folder = None;
+        }
         catalog.after_restart();
+
         if !catalog.snapshots.is_empty() && self.content.lacks_owner(&owner_of(name)) {
             tracing::warn!(agent = %name, "content store has lost all snapshots");
             catalog.lose_snapshots();
         }
+
         *self.agent_entry(name).catalog.write() = Arc::new(catalog);
     }
 
@@ -91,21 +115,26 @@ impl DataFolders {
         if error.kind() == io::ErrorKind::NotFound && captures.is_empty() {
             return None;
         }
+
         tracing::error!(agent = %name, %error, "catalog of a data folder is damaged");
         Some(Catalog::recovered(self.node, &captures))
     }
 
-    /// Returns the readable trees with files that the store keeps for an agent, oldest first. Each is
-    /// dated by its newest file.
+    /// Describes the trees that the store keeps for an agent, oldest first.
     fn stored_captures(&self, name: &Name) -> Option<Vec<Capture>> {
         let trees = self.content.owners().ok()?.remove(&owner_of(name))?;
-        let capture = |tree| {
-            let files = files_of(self.content.summary(tree).ok()?);
-            let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
-            let capture = self.capture(files, context).ok()?;
-            let taken = self.content.last_modified(tree).ok().flatten().unwrap_or(capture.taken);
-            (files.count > 0).then_some(Capture { taken, ..capture })
-        };
-        Some(trees.into_iter().filter_map(capture).collect())
+        Some(trees.into_iter().filter_map(|tree| self.stored_capture(tree)).collect())
+    }
+
+    /// Describes a stored tree, dated by its newest file; `None` if it is unreadable or empty.
+    fn stored_capture(&self, tree: ContentId) -> Option<Capture> {
+        let files = files_of(self.content.summary(tree).ok()?);
+        let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
+        let mut capture = self.capture(files, context).ok()?;
+        if let Ok(Some(modified)) = self.content.last_modified(tree) {
+            capture.taken = modified;
+        }
+
+        if files.count > 0 { Some(capture) } else { None }
     }
 }

@@ -1,7 +1,11 @@
 //! Places: folders, files and engine volumes of this computer that are parts of a data folder.
 //!
-//! A place needs a grant, which only a request on this computer makes. A specification selects among
-//! the grants, and a snapshot only fills them. No place is ever renamed, deleted or emptied.
+//! Places let a stack keep its data where its compose file says, outside of the node's own folder.
+//! A place needs a *grant*, which only a request on this computer makes. A specification selects
+//! among the grants, and a snapshot only fills them. No place is ever renamed, deleted or emptied.
+//!
+//! A new grant is *offered*. It becomes *active* with the first start that mounts its place, and
+//! *dormant* with a start that no longer does.
 
 mod disk;
 mod filling;
@@ -34,7 +38,7 @@ use super::DataFolders;
 
 /// Name of the [`PlaceRecord`] in the directory of its agent.
 const RECORD: &str = "places.json";
-/// Name of the file with the stamps of the last scans.
+/// Name of the file with the stamps of the last scans, by which a scan recognizes unchanged files.
 pub(super) const STAMPS: &str = "stamps";
 
 /// Function that fails if a running container can write to one of the paths. Blocks.
@@ -49,9 +53,11 @@ pub struct PlaceGrant {
     pub path: PathBuf,
     /// Name of the engine's volume with these files.
     pub volume: Option<String>,
+    /// Whether the place is a folder or a file.
     kind: PathKind,
+    /// File system on which the place was granted.
     disk: DiskIdentity,
-    /// Paths in the data folder that may be written, with all below them.
+    /// Paths in the data folder that may be written, including everything below them.
     permitted: BTreeSet<String>,
     /// Permitted paths that the stack mounts with write access. Only these are written.
     writable: BTreeSet<String>,
@@ -66,13 +72,13 @@ type Grants = BTreeMap<String, PlaceGrant>;
 /// Durable record of the grants for one agent.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 struct PlaceRecord {
-    /// Grants that the next start with these mounts takes in.
+    /// Grants that become active at the next start that mounts their places.
     offered: Grants,
     /// Data set of the offered grants; `None` until the request that made them has ended.
     offered_set: Option<DataSetId>,
-    /// Data set of the other grants.
+    /// Data set of the active and dormant grants.
     set: Option<DataSetId>,
-    /// Parts of the data folder.
+    /// Grants of the places that are now parts of the data folder.
     active: Grants,
     /// Former parts, which an earlier version of the stack would use again.
     dormant: Grants,
@@ -95,7 +101,7 @@ impl PlaceGrant {
         self.permitted.iter().any(|scope| Path::new(path).starts_with(scope))
     }
 
-    /// Checks that the place is where it was granted.
+    /// Checks that the place is where it was granted, and returns it for scans and writes.
     fn locate(&self, files: &OutsideFiles) -> io::Result<OutsidePlace> {
         let probe = self.probe(files)?;
         self.check_kind(&probe)?;
@@ -109,8 +115,9 @@ impl PlaceGrant {
 
     /// Describes the path of the place; fails if it leads through a link, or to another disk.
     fn probe(&self, files: &OutsideFiles) -> io::Result<PathProbe> {
-        // An automounter serves only processes of its own mount namespace.
-        let _mounted = fs::metadata(self.path.join("."));
+        // The node triggers any automount itself, because the probe may run in the proxy's
+        // container, and an automounter serves only processes of its own mount namespace.
+        let _ = fs::metadata(self.path.join("."));
         let probe = files.probe(&self.path, 0)?;
 
         self.check_path(&probe)?;
@@ -118,10 +125,12 @@ impl PlaceGrant {
         Ok(probe)
     }
 
+    /// Fails if a link now redirects the path of the place.
     fn check_path(&self, probe: &PathProbe) -> io::Result<()> {
         if probe.path == self.path {
             return Ok(());
         }
+
         Err(io::Error::other(format!(
             "the mount of {} now leads to {}, and Covey doesn't follow new links. Put the files \
              back, or write the new path into the compose file and apply it",
@@ -130,6 +139,7 @@ impl PlaceGrant {
         )))
     }
 
+    /// Fails if the place is missing, or has turned into another kind of file.
     fn check_kind(&self, probe: &PathProbe) -> io::Result<()> {
         if probe.kind == self.kind {
             return Ok(());
@@ -147,6 +157,7 @@ impl PlaceGrant {
         } else {
             "Put it back, or download it from a snapshot"
         };
+
         Err(io::Error::other(format!("{place} is missing. {remedy}")))
     }
 }
@@ -159,7 +170,10 @@ impl DataFolders {
 
     /// Returns `true` if the data folder of an agent has places, or if that is unknown.
     pub(crate) fn has_grants(&self, name: &Name) -> bool {
-        !self.grants(name).is_ok_and(|grants| grants.is_empty())
+        match self.grants(name) {
+            Ok(grants) => !grants.is_empty(),
+            Err(_) => true,
+        }
     }
 
     /// Returns the paths in the data folder that lie in place, or did so under an earlier version.
@@ -173,7 +187,8 @@ impl DataFolders {
         self.locate(&self.place_record(name)?.active)
     }
 
-    /// Runs an operation with the rights of the node, and after a denial with those of the proxy.
+    /// Runs an operation with the rights of the node. After a denial, runs it again through the
+    /// proxy, which may access the files of other users.
     pub(crate) fn reach<T>(
         &self,
         operation: impl Fn(&OutsideFiles) -> io::Result<T>,
@@ -196,27 +211,39 @@ impl DataFolders {
         let places = self.places(name)?;
         self.check_no_container(&places)?;
 
-        let mut writable = places.iter().filter(|place| place.is_writable());
-        writable.try_for_each(|place| self.outside()?.check_unused(place))
+        for place in places.iter().filter(|place| place.is_writable()) {
+            self.outside()?.check_unused(place)?;
+        }
+        Ok(())
     }
 
     /// Returns the mount points of other file systems within the places, which no snapshot has.
     pub(super) fn inner_mounts(&self, name: &Name) -> Vec<PathBuf> {
-        let below = |grant: PlaceGrant| -> Vec<PathBuf> {
-            MountTable::read().below(&grant.path).map(Path::to_owned).collect()
-        };
         let grants = self.grants(name).unwrap_or_default();
-        let is_granted = |point: &PathBuf| grants.iter().any(|grant| grant.path == *point);
-        grants.iter().cloned().flat_map(below).filter(|point| !is_granted(point)).collect()
+
+        let mut points = Vec::new();
+        for grant in &grants {
+            points.extend(MountTable::read().below(&grant.path).map(Path::to_owned));
+        }
+
+        // A mount point that is a place itself is part of the snapshots.
+        points.retain(|point| !grants.iter().any(|grant| grant.path == *point));
+        points
     }
 
     fn check_no_container(&self, places: &[OutsidePlace]) -> io::Result<()> {
-        let writable = places.iter().filter(|place| place.is_writable());
-        let paths: Vec<PathBuf> = writable.map(|place| place.path().to_owned()).collect();
+        let paths: Vec<PathBuf> = places
+            .iter()
+            .filter(|place| place.is_writable())
+            .map(|place| place.path().to_owned())
+            .collect();
+
         if paths.is_empty() { Ok(()) } else { (self.container_check)(&paths) }
     }
 
+    /// Checks and returns the places of `grants`.
     fn locate(&self, grants: &Grants) -> io::Result<Vec<OutsidePlace>> {
+        // A folder without places must not start the proxy.
         if grants.is_empty() {
             return Ok(Vec::new());
         }
@@ -225,14 +252,17 @@ impl DataFolders {
         grants.values().map(|grant| grant.locate(&files)).collect()
     }
 
+    /// Reads the record of an agent, which is empty if the agent has never had a grant.
     fn place_record(&self, name: &Name) -> io::Result<PlaceRecord> {
         let path = self.agent_path(name).join(RECORD);
-        match fs::read(&path) {
-            Err(error) if error.kind() == ErrorKind::NotFound => Ok(PlaceRecord::default()),
-            text => serde_json::from_slice(&text?).map_err(|error| {
-                io::Error::other(format!("{} is damaged: {error}", path.display()))
-            }),
-        }
+        let text = match fs::read(&path) {
+            Ok(text) => text,
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(PlaceRecord::default()),
+            Err(error) => return Err(error),
+        };
+
+        serde_json::from_slice(&text)
+            .map_err(|error| io::Error::other(format!("{} is damaged: {error}", path.display())))
     }
 
     /// Changes the record durably.
@@ -251,8 +281,9 @@ impl DataFolders {
         let path = self.agent_path(name);
         if former == PlaceRecord::default() {
             folder::create_private(&path)?;
-            self.root.ancestors().take(2).try_for_each(folder::sync)?;
+            self.sync_root()?;
         }
+
         crash_point();
         volume::replace(&path.join(RECORD), &serde_json::to_vec(&record)?)?;
         crash_point();
@@ -260,7 +291,7 @@ impl DataFolders {
     }
 }
 
-/// Creates the parents of the places in `data_folder`, which a tree needs.
+/// Creates the parent folders of the places in `data_folder`, which the tree of a snapshot needs.
 fn create_parents(data_folder: &Path, grants: &Grants) -> io::Result<()> {
     for parent in grants.keys().filter_map(|key| Path::new(key).parent()) {
         let parent = data_folder.join(parent);

@@ -1,4 +1,8 @@
-//! Files that a person gives to an agent.
+//! Replacement of an agent's files by files that a person chose, for example in a restore.
+//!
+//! A replacement is staged while the agent still runs, and is applied once it has stopped. Usually
+//! that only records a snapshot, which the next start turns into the data folder. A data folder
+//! with *places* (parts that lie elsewhere on this computer) is written at once instead.
 
 use std::io;
 
@@ -11,8 +15,10 @@ use covey_types::{
 use super::{DataFolders, FileOwners, FolderRequest, FolderUse, STAGED, SnapshotContext, files_of};
 
 impl DataFolders {
-    /// Refuses a folder with a mounted disk, which would leave together with the former files, and
-    /// a link to a folder, which would become a folder on this disk.
+    /// Checks that the data folder can be replaced by a rename.
+    ///
+    /// A disk that is mounted inside the folder would be moved away with the former files. If the
+    /// folder is a link, it would turn into an ordinary folder on this disk. Both are refused.
     pub(crate) fn check_replaceable(&self, name: &Name) -> io::Result<()> {
         let path = self.path(name);
         if path.is_symlink() {
@@ -21,24 +27,29 @@ impl DataFolders {
                 path.display()
             )));
         }
+
         mount::check_none_in(&path)
     }
 
-    /// Like [`Self::check_replaceable`], for a stopped agent: no other program may write there either.
+    /// Like [`Self::check_replaceable`], but also checks that no other program writes to the
+    /// folder. The agent must have stopped.
     pub(super) fn check_unused(&self, name: &Name) -> io::Result<()> {
         self.check_replaceable(name)?;
         writers::check_none_in(&self.path(name))
     }
 
-    /// Reads the stored parts of a tree that a replacement writes, so that damaged ones count as
-    /// missing. In places, these are only the changes.
+    /// Reads the stored objects that a replacement with `content` would write, so that damaged
+    /// objects count as missing. For places, only the changed files are read.
     pub(crate) fn verify(&self, name: &Name, mut content: ContentId) -> io::Result<()> {
         let _guard = self.guard();
-        if let Some(known) = self.catalog(name).folder_snapshot().filter(|_| self.has_grants(name))
+
+        if let Some(known) = self.catalog(name).folder_snapshot()
+            && self.has_grants(name)
             && self.content.verify_changes(known.files.content, content).is_ok()
         {
             content = self.own_part(name, content).unwrap_or(content);
         }
+
         self.content.verify(content).map(drop).map_err(io::Error::other)
     }
 
@@ -48,16 +59,25 @@ impl DataFolders {
         name: &Name,
         replacement: &Replacement,
     ) -> io::Result<()> {
-        let (agent_entry, catalog) = (self.agent_entry(name), self.catalog(name));
+        let agent_entry = self.agent_entry(name);
+        let catalog = self.catalog(name);
+
         let is_open = catalog.folder.as_ref().is_some_and(|folder| folder.is_open());
-        let Some(last) = catalog.folder_snapshot().filter(|_| is_open) else { return Ok(()) };
+        if !is_open {
+            return Ok(());
+        }
+        let Some(last) = catalog.folder_snapshot() else { return Ok(()) };
+
+        // If only some paths are replaced, the rest of the result comes from the agent's own files.
         let content =
             if replacement.paths.is_empty() { replacement.content } else { last.files.content };
 
         let _guard = self.guard();
-        let own = self.content.summary(self.own_part(name, content)?).map_err(io::Error::other)?;
+        let own_part = self.own_part(name, content)?;
+        let summary = self.content.summary(own_part).map_err(io::Error::other)?;
+
         let _staging = agent_entry.staging.lock();
-        self.stage_with_room(name, content, own.size)
+        self.stage_with_room(name, content, summary.size)
     }
 
     /// Records a stored tree as the first snapshot of a data set.
@@ -76,8 +96,8 @@ impl DataFolders {
 
         let files = files_of(self.content.put_as_data(name, content).map_err(io::Error::other)?);
         let capture = self.capture(files, SnapshotContext::without_instance(SnapshotCause::Put))?;
-        self.update(name, |catalog| catalog.put(self.node, &DataStart::empty(set), &capture))
-            .map(drop)
+        self.update(name, |catalog| catalog.put(self.node, &DataStart::empty(set), &capture))?;
+        Ok(())
     }
 
     /// Records the result of a prepared replacement as a snapshot, with `base` as its parent.
@@ -93,12 +113,14 @@ impl DataFolders {
         if folder.has_instance {
             return Err(io::Error::other(format!("{name} has started again")));
         }
+
         self.check_unused(name)?;
 
-        let set = self.catalog(name).folder.as_ref().map(|own| own.version.set);
-        if self.has_grants(name) && set == Some(base.set) {
+        let folder_set = self.catalog(name).folder.as_ref().map(|state| state.version.set);
+        if self.has_grants(name) && folder_set == Some(base.set) {
             return self.replace_in_place(name, &mut folder, base.clone(), replacement);
         }
+
         let capture = self.capture_result(name, base, replacement)?;
 
         // Files that do not fit on the disk must fail the replacement, and not every later start.
@@ -109,8 +131,9 @@ impl DataFolders {
                 return Err(error);
             }
         }
-        self.update(name, |catalog| catalog.replace(self.node, base, replacement, &capture))
-            .map(drop)
+
+        self.update(name, |catalog| catalog.replace(self.node, base, replacement, &capture))?;
+        Ok(())
     }
 
     /// Writes a replacement to a folder with places. Its snapshot commits the write, so a failure
@@ -127,11 +150,14 @@ impl DataFolders {
         self.check_writable(name, replacement)?;
         self.snapshot(name, folder, stopped)?;
 
+        // Edits that await a person's decision may be overwritten only by that decision.
         let former = self.catalog(name);
-        if replacement.resolves.as_ref() != former.folder.as_ref().map(|own| &own.version) {
+        let folder_version = former.folder.as_ref().map(|state| &state.version);
+        if replacement.resolves.as_ref() != folder_version {
             self.check_unedited(name)?;
         }
-        // Changes by hand since the last snapshot belong to the history, and are no conflict.
+
+        // Manual changes since the last snapshot become part of the history, and not a conflict.
         if former.has_folder_for(&base) {
             base.snapshot = former.folder_snapshot().cloned();
         }
@@ -139,34 +165,47 @@ impl DataFolders {
         let capture = self.capture_result(name, &base, replacement)?;
         let record = |catalog: &mut Catalog| {
             catalog.replace(self.node, &base, replacement, &capture);
-            let (snapshot, conflicts) = (catalog.snapshots.last().cloned(), base.conflicts.clone());
-            DataStart { snapshot, conflicts, ..DataStart::empty(base.set) }
+            DataStart {
+                snapshot: catalog.snapshots.last().cloned(),
+                conflicts: base.conflicts.clone(),
+                ..DataStart::empty(base.set)
+            }
         };
-        let planned = record(&mut Catalog::clone(&former));
-        let (exclude, owners) = (&former.exclude, FileOwners::Containers);
 
-        let request = FolderRequest { start: &planned, exclude, owners };
+        // The write is planned on a copy, because the real catalog may change only if it succeeds.
+        let planned = record(&mut Catalog::clone(&former));
+        let request = FolderRequest {
+            start: &planned,
+            exclude: &former.exclude,
+            owners: FileOwners::Containers,
+        };
         self.replace_folder(name, folder, request, |catalog| {
             let start = record(catalog);
             catalog.open(self.node, &start);
         })?;
+
         self.unstash(name, base.set)?;
         self.snapshot(name, folder, stopped)
     }
 
-    /// Stores the tree that a replacement makes of `base`. The caller holds a guard.
+    /// Stores the tree that results from applying `replacement` to `base`. The caller must hold an
+    /// eviction guard.
     fn capture_result(
         &self,
         name: &Name,
         base: &DataStart,
         replacement: &Replacement,
     ) -> io::Result<Capture> {
-        let mut content = replacement.content;
-        if !replacement.paths.is_empty() {
-            let present = base.snapshot.as_ref().map(|snapshot| snapshot.files.content);
-            let tree = self.content.graft(present, content, &replacement.paths);
-            content = tree.map_err(io::Error::other)?.content;
-        }
+        let content = if replacement.paths.is_empty() {
+            replacement.content
+        } else {
+            let base_tree = base.snapshot.as_ref().map(|snapshot| snapshot.files.content);
+            let grafted = self
+                .content
+                .graft(base_tree, replacement.content, &replacement.paths)
+                .map_err(io::Error::other)?;
+            grafted.content
+        };
 
         let files = files_of(self.content.put_as_data(name, content).map_err(io::Error::other)?);
         self.capture(files, SnapshotContext::without_instance(replacement.cause))

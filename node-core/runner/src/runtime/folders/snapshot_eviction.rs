@@ -1,4 +1,8 @@
-//! Deletion of old snapshots, if that makes a new one fit into a full store.
+//! Deletion of old snapshots to make room for a new snapshot in a full content store.
+//!
+//! Scans and fetches *shed* history in this way when they find the store full. Only *expendable*
+//! snapshots are deleted: never the newest ones, the snapshot that a data folder descends from, or
+//! a snapshot from before a recent update.
 
 use std::{cmp::Reverse, collections::BTreeMap, mem};
 
@@ -10,15 +14,23 @@ use covey_types::{
 
 use super::{DataFolders, snapshot_trees};
 
-/// Room for the pages of a snapshot, in bytes; measurements count only its files.
+/// Extra room in bytes for the pages that list the files of a snapshot. It is needed because a
+/// measurement counts only the files themselves.
 const PAGE_MARGIN: u64 = ContentStore::MAX_OBJECT_LEN as u64;
 
 /// Snapshots of one agent that may be deleted.
 struct ExpendableHistory {
     name: Name,
-    /// Oldest first, each with the bytes that its deletion frees after that of the earlier ones.
-    snapshots: Vec<(SnapshotId, u64)>,
-    /// Sum of these bytes.
+    /// Oldest first.
+    snapshots: Vec<ExpendableSnapshot>,
+    /// Bytes that deleting all of the snapshots frees.
+    size: u64,
+}
+
+/// Snapshot that may be deleted.
+struct ExpendableSnapshot {
+    id: SnapshotId,
+    /// Bytes that deleting the snapshot frees, once the older snapshots are deleted.
     size: u64,
 }
 
@@ -31,34 +43,38 @@ impl DataFolders {
         &self,
         measure: impl FnOnce(u64) -> Result<u64, ContentError>,
     ) -> Result<bool, ContentError> {
-        let size_of_all = |histories: &[ExpendableHistory]| -> u64 {
-            histories.iter().map(|history| history.size).sum()
-        };
-        let available = size_of_all(&self.expendable_histories()?);
+        let available = total_size(&self.expendable_histories()?);
         if available < self.content.deficit(PAGE_MARGIN)?.max(1) {
             return Ok(false);
         }
 
-        let mut deficit = self.content.deficit(measure(available)?.saturating_add(PAGE_MARGIN))?;
-        // The measurement may have found that the new snapshot shares parts of old ones.
+        let needed = measure(available)?.saturating_add(PAGE_MARGIN);
+        let mut deficit = self.content.deficit(needed)?;
+
+        // The histories are sized again, because the measurement may have found that the new
+        // snapshot shares parts of old snapshots.
         let histories = self.expendable_histories()?;
-        if deficit == 0 || deficit > size_of_all(&histories) {
+        if deficit == 0 || deficit > total_size(&histories) {
             return Ok(false);
         }
 
         for ExpendableHistory { name, snapshots, .. } in histories {
             let mut ids = Vec::new();
-            for (id, size) in snapshots {
-                if deficit > 0 {
-                    ids.push(id);
-                    deficit = deficit.saturating_sub(size);
+            for snapshot in snapshots {
+                if deficit == 0 {
+                    break;
                 }
+                ids.push(snapshot.id);
+                deficit = deficit.saturating_sub(snapshot.size);
             }
+
             if !ids.is_empty() {
                 self.update(&name, |catalog| catalog.forget(&ids))?;
+                tracing::info!(agent = %name, count = ids.len(), "old snapshots deleted for room");
                 *self.shed_counts.lock().entry(name).or_default() += ids.len() as u64;
             }
         }
+
         Ok(true)
     }
 
@@ -84,25 +100,44 @@ impl DataFolders {
     fn expendable_histories(&self) -> Result<Vec<ExpendableHistory>, ContentError> {
         let mut histories = Vec::new();
         for (name, catalog) in self.catalogs() {
-            let mut remaining = Catalog::clone(&catalog);
-            let mut ids = Vec::new();
-            let mut steps = Vec::new();
-            for _ in &catalog.snapshots {
-                let Some(oldest) = remaining.expendable().cloned() else { break };
-                let mut trees = snapshot_trees(&remaining);
-                remaining.forget(&[oldest.id()]);
-                let kept_trees = snapshot_trees(&remaining);
-                trees.retain(|tree| !kept_trees.contains(tree));
-                ids.push(oldest.id());
-                steps.push(trees);
-            }
-
-            let sizes = self.content.freed_by(&steps)?;
-            let size = sizes.iter().sum();
-            let snapshots = ids.into_iter().zip(sizes).collect();
-            histories.push(ExpendableHistory { name, snapshots, size });
+            histories.push(self.expendable_history(name, &catalog)?);
         }
+
         histories.sort_by_key(|history| Reverse(history.size));
         Ok(histories)
     }
+
+    /// Finds the snapshots of one agent that may be deleted, and the room that each would free.
+    fn expendable_history(
+        &self,
+        name: Name,
+        catalog: &Catalog,
+    ) -> Result<ExpendableHistory, ContentError> {
+        // Snapshots share trees, so the deletions are tried out on a copy of the catalog to learn
+        // which trees each of them releases.
+        let mut remaining = catalog.clone();
+        let mut ids = Vec::new();
+        let mut released_trees = Vec::new();
+        for _ in &catalog.snapshots {
+            let Some(oldest) = remaining.expendable().cloned() else { break };
+
+            let mut trees = snapshot_trees(&remaining);
+            remaining.forget(&[oldest.id()]);
+            let kept_trees = snapshot_trees(&remaining);
+            trees.retain(|tree| !kept_trees.contains(tree));
+
+            ids.push(oldest.id());
+            released_trees.push(trees);
+        }
+
+        let sizes = self.content.freed_by(&released_trees)?;
+        let size = sizes.iter().sum();
+        let snapshots =
+            ids.into_iter().zip(sizes).map(|(id, size)| ExpendableSnapshot { id, size }).collect();
+        Ok(ExpendableHistory { name, snapshots, size })
+    }
+}
+
+fn total_size(histories: &[ExpendableHistory]) -> u64 {
+    histories.iter().map(|history| history.size).sum()
 }

@@ -1,4 +1,8 @@
-//! Snapshots of a data folder: its files go to the content store, and then into the catalog.
+//! Taking snapshots of a data folder.
+//!
+//! A snapshot takes two steps: a *scan* copies the files into the content store, and the result is
+//! then *recorded* in the agent's catalog. For a running program, the scan can be split further
+//! into `freeze` and `store_frozen`, so that the program is paused only for the first part.
 
 use std::{io, path::Path};
 
@@ -6,7 +10,7 @@ use covey_blobs::{ContentError, ContentStore, FrozenFolder, OutsidePlace, ScanSo
 use covey_os::{clock, entropy};
 use covey_types::{
     ContentId, DurationExt as _, Name, Wall,
-    agent::{Capture, Catalog, Holder, SnapshotCause, SnapshotFiles},
+    agent::{Capture, Holder, SnapshotCause, SnapshotFiles},
 };
 
 use super::{DataFolders, FolderUse, SnapshotContext, files_of, places::STAMPS};
@@ -24,8 +28,8 @@ impl DataFolders {
         self.read_folder(name, folder.scanned, ContentStore::freeze_data)
     }
 
-    /// Completes a scan after [`freeze`](Self::freeze). If the store is full by now, the next scan makes
-    /// room.
+    /// Completes a scan after [`freeze`](Self::freeze). If the store is full by now, this fails,
+    /// and the next scan makes room.
     pub(crate) fn store_frozen(
         &self,
         name: &Name,
@@ -33,12 +37,14 @@ impl DataFolders {
     ) -> io::Result<SnapshotFiles> {
         let agent_entry = self.agent_entry(name);
         let mut folder = agent_entry.folder.lock();
+
         let summary = frozen.store().map_err(io::Error::other)?;
         folder.scanned = Some(summary.content);
         Ok(files_of(summary))
     }
 
-    /// Records files that [`scan`](Self::scan) returned as a snapshot, unless they have not changed.
+    /// Records files that [`scan`](Self::scan) returned as a snapshot, unless they have not
+    /// changed.
     pub(crate) fn record(
         &self,
         name: &Name,
@@ -50,25 +56,38 @@ impl DataFolders {
             return Ok(());
         }
 
-        let former = self.catalog(name).folder_snapshot().map(|snapshot| snapshot.files);
-        // Windows does not keep the modes of a snapshot.
-        let is_chmod = cfg!(unix)
-            && former.is_some_and(|former| {
-                former.digest == files.digest
-                    && former.content != files.content
-                    && self.content.differs_in_modes(former.content, files.content).unwrap_or(false)
-            });
-
-        let record = if is_chmod { Catalog::capture_modes } else { Catalog::capture };
-        self.update(name, |catalog| record(catalog, &capture)).map(drop)
+        if self.has_only_new_modes(name, files) {
+            self.update(name, |catalog| catalog.capture_modes(&capture))?;
+        } else {
+            self.update(name, |catalog| catalog.capture(&capture))?;
+        }
+        Ok(())
     }
 
-    /// Records that the folder may have changes that are in no snapshot, if the disk has room for that.
+    /// Returns `true` if `files` have the same contents as the folder's snapshot, but other
+    /// permissions.
+    fn has_only_new_modes(&self, name: &Name, files: SnapshotFiles) -> bool {
+        let catalog = self.catalog(name);
+        let Some(snapshot) = catalog.folder_snapshot() else { return false };
+        let former = snapshot.files;
+
+        // Windows does not keep the modes of a snapshot.
+        cfg!(unix)
+            && former.digest == files.digest
+            && former.content != files.content
+            && self.content.differs_in_modes(former.content, files.content).unwrap_or(false)
+    }
+
+    /// Records that the folder may have changes that are in no snapshot. This is best effort,
+    /// because the disk may be too full even for the catalog.
     pub(crate) fn mark_behind(&self, name: &Name) {
-        let mark = |catalog: &mut Catalog| {
-            catalog.folder.iter_mut().for_each(|folder| folder.is_behind = true);
-        };
-        if let Err(error) = self.update(name, mark) {
+        let result = self.update(name, |catalog| {
+            if let Some(folder) = &mut catalog.folder {
+                folder.is_behind = true;
+            }
+        });
+
+        if let Err(error) = result {
             tracing::debug!(agent = %name, %error, "catalog does not record a failed snapshot");
         }
     }
@@ -86,13 +105,16 @@ impl DataFolders {
     pub(crate) fn close_abandoned(&self, name: &Name, holder: &Holder) -> io::Result<bool> {
         let agent_entry = self.agent_entry(name);
         let mut folder = agent_entry.folder.lock();
+
         let has_same_holder =
             self.catalog(name).folder.as_ref().is_some_and(|record| record.holder == *holder);
         if folder.has_instance || !has_same_holder {
             return Ok(false);
         }
-        self.snapshot(name, &mut folder, SnapshotContext::without_instance(SnapshotCause::Crashed))
-            .map(|()| true)
+
+        let context = SnapshotContext::without_instance(SnapshotCause::Crashed);
+        self.snapshot(name, &mut folder, context)?;
+        Ok(true)
     }
 
     /// Snapshots a folder that no program uses. A missing folder is removed from the catalog, and
@@ -104,15 +126,21 @@ impl DataFolders {
         context: SnapshotContext,
     ) -> io::Result<()> {
         if !self.folder_exists(name)? && !self.has_grants(name) {
-            return self.update(name, |catalog| catalog.folder = None).map(drop);
+            tracing::debug!(agent = %name, "data folder is missing, so no snapshot is taken");
+            self.update(name, |catalog| catalog.folder = None)?;
+            return Ok(());
         }
+
         let _guard = self.guard();
-        let files = self.scan_folder(name, folder);
-        files
-            .and_then(|scanned_files| self.record(name, scanned_files, context))
-            .inspect_err(|_| self.mark_behind(name))
+        let result =
+            self.scan_folder(name, folder).and_then(|files| self.record(name, files, context));
+        if result.is_err() {
+            self.mark_behind(name);
+        }
+        result
     }
 
+    /// Does a [`scan`](Self::scan) for a caller that has already locked the folder.
     pub(super) fn scan_folder(
         &self,
         name: &Name,
@@ -124,7 +152,8 @@ impl DataFolders {
         Ok(files_of(summary))
     }
 
-    /// Stores the files of a folder whose places are partly written. The result must not become the head.
+    /// Stores the files of a folder whose places (its parts elsewhere on this computer) are only
+    /// partly written. The result must not become the newest snapshot.
     pub(super) fn scan_unrepaired(
         &self,
         name: &Name,
@@ -146,32 +175,47 @@ impl DataFolders {
             Option<ContentId>,
         ) -> Result<T, ContentError>,
     ) -> io::Result<T> {
-        let (path, catalog) = (self.path(name), self.catalog(name));
-        let (proxy, places) = (self.proxy_for(name)?, self.places(name)?);
+        let path = self.path(name);
+        let catalog = self.catalog(name);
+        let proxy = self.proxy_for(name)?;
+        let places = self.places(name)?;
+
+        // A scan skips the files whose timestamps have not changed since the `last` tree. Where
+        // timestamps are unreliable, it gets no such tree, and reads every file.
         let has_stamps =
             !is_on_tmpfs(&path) && !places.iter().map(OutsidePlace::path).any(is_on_tmpfs);
-        let last = scanned.or(catalog.folder_snapshot().map(|snapshot| snapshot.files.content));
-        let last = last.filter(|_| has_stamps);
+        let recorded = catalog.folder_snapshot().map(|snapshot| snapshot.files.content);
+        let last = if has_stamps { scanned.or(recorded) } else { None };
 
         let stamp_file = self.agent_path(name).join(STAMPS);
         let source = ScanSource {
             exclude: &catalog.exclude,
             proxy: proxy.as_ref(),
             places: &places,
-            stamp_file: (has_stamps && !places.is_empty()).then_some(&*stamp_file),
+            stamp_file: if has_stamps && !places.is_empty() {
+                Some(stamp_file.as_path())
+            } else {
+                None
+            },
             ..ScanSource::new(&path)
         };
-        let measure = |limit| self.content.unstored_size(source, last, limit);
+
         loop {
-            match read(&self.content, name, source, last) {
-                Err(error)
-                    if error.is_full()
-                        && self.shed_history(measure).map_err(io::Error::other)? => {}
+            let full_error = match read(&self.content, name, source, last) {
+                Err(error) if error.is_full() => error,
                 result => return result.map_err(io::Error::other),
+            };
+
+            let has_made_room = self
+                .shed_history(|limit| self.content.unstored_size(source, last, limit))
+                .map_err(io::Error::other)?;
+            if !has_made_room {
+                return Err(io::Error::other(full_error));
             }
         }
     }
 
+    /// Describes scanned files for the catalog: when, why and on which system they were taken.
     pub(super) fn capture(
         &self,
         files: SnapshotFiles,
@@ -179,10 +223,13 @@ impl DataFolders {
     ) -> io::Result<Capture> {
         let SnapshotContext { cause, pause, has_served, is_incidental } = context;
         let writer = u64::from_le_bytes(entropy::bytes().map_err(io::Error::other)?);
-        let (taken, pause) = pause.unzip();
+
+        // The files of a paused program date from the pause, and not from the end of the scan.
+        let (paused_at, pause) = pause.unzip();
+
         Ok(Capture {
             files,
-            taken: taken.unwrap_or_else(self.wall),
+            taken: paused_at.unwrap_or_else(self.wall),
             boot_time: Wall(self.now().0.wrapping_sub(clock::uptime().saturating_millis())),
             cause,
             pause,
@@ -194,8 +241,8 @@ impl DataFolders {
     }
 }
 
-/// Returns `true` for a folder on a tmpfs, where a write to mapped memory changes no time of the
-/// file. Only reading all files finds such a change.
+/// Returns `true` for a folder on a tmpfs. There, a write to mapped memory does not update the
+/// file's timestamps, so only reading all files finds the change.
 #[cfg(target_os = "linux")]
 fn is_on_tmpfs(folder: &Path) -> bool {
     const TMPFS_MAGIC: rustix::fs::FsWord = 0x0102_1994;

@@ -1,7 +1,8 @@
-//! Files of a data folder that no snapshot has: excluded ones, pipes and devices.
+//! Files of a data folder that are in no snapshot: excluded files, pipes and devices.
 //!
-//! Before a folder is replaced or retired, these files move to the stash of its data set. Each
-//! start moves them back. Only a person deletes a stash with files.
+//! These files would be lost when the folder is replaced or retired. They therefore move to a
+//! *stash* first: a folder in the agent's directory, one for each data set. Each start moves them
+//! back. A stash that contains files is deleted only at a person's request.
 
 use std::{
     fs, io,
@@ -20,41 +21,52 @@ use crate::leftovers::{Leftover, LeftoverOrigin};
 const STASH_PREFIX: &str = "excluded-";
 
 impl DataFolders {
-    /// Moves the unsaved files out of the folder, and also those that match `next_exclude`. The
-    /// snapshot that replaces the folder was taken with these patterns.
+    /// Moves the unsaved files from the data folder to the stash.
+    ///
+    /// Files that match `next_exclude` move too, because the snapshot that is about to replace the
+    /// folder was taken with these patterns and lacks such files.
     pub(super) fn stash_unsaved(&self, name: &Name, next_exclude: &[String]) -> io::Result<()> {
         let catalog = self.catalog(name);
         let Some(state) = &catalog.folder else { return Ok(()) };
+
         let stash = self.stash_path(name, state.version.set);
         let patterns = [&catalog.exclude[..], next_exclude].concat();
         let selection = FileSelection::Unsaved(patterns.clone());
 
-        // The second round begins with an empty stash, in which no place is taken.
+        // A file cannot move if the stash already has its path. The stash is then set aside, so
+        // that the second round begins with an empty stash.
         for _round in 0..2 {
             folder::create_private(&stash)?;
             folder::sync(&self.agent_path(name))?;
-            let result = self.move_files(name, &self.path(name), &stash, &selection);
-            let _has_files = fs::remove_dir(&stash);
-            if result? {
+
+            let all_moved = self.move_files(name, &self.path(name), &stash, &selection);
+            // This removes only an empty stash, and is meant to fail otherwise.
+            let _ = fs::remove_dir(&stash);
+            if all_moved? {
                 return self.record_stashes(name, &patterns);
             }
+
             self.detach_stash(name, &stash)?;
         }
+
         Err(io::Error::other("its excluded files cannot be moved"))
     }
 
-    /// Moves the stashed files of a data set into its folder, unless their places are taken.
+    /// Moves the stashed files of a data set back into its folder. Files whose paths are taken
+    /// stay behind in a detached stash.
     pub(super) fn unstash(&self, name: &Name, set: DataSetId) -> io::Result<()> {
         let stash = self.stash_path(name, set);
         if !stash.try_exists()? {
             return Ok(());
         }
 
-        if self.move_files(name, &stash, &self.path(name), &FileSelection::All)? {
+        let all_moved = self.move_files(name, &stash, &self.path(name), &FileSelection::All)?;
+        if all_moved {
             self.remove(&stash)?;
         } else {
             self.detach_stash(name, &stash)?;
         }
+
         self.record_stashes(name, &[])
     }
 
@@ -69,31 +81,39 @@ impl DataFolders {
         if folder.has_instance {
             return Err(io::Error::other("the agent still runs there"));
         }
+
         self.stash_unsaved(name, &[])
     }
 
     /// Lists the stashes of an agent.
     pub(crate) fn stashes(&self, name: &Name) -> Vec<Leftover> {
+        let Ok(entries) = fs::read_dir(self.agent_path(name)) else { return Vec::new() };
+
         let mut stashes = Vec::new();
-        for entry in fs::read_dir(self.agent_path(name)).into_iter().flatten().flatten() {
-            if entry.file_name().to_string_lossy().starts_with(STASH_PREFIX) {
-                let time =
-                    entry.metadata().and_then(|stash| stash.modified()).unwrap_or(UNIX_EPOCH);
-                let at =
-                    Wall(time.duration_since(UNIX_EPOCH).unwrap_or_default().saturating_millis());
-                stashes.push(Leftover::measure(
-                    LeftoverOrigin::Agent(name.clone()),
-                    entry.path(),
-                    at,
-                ));
+        for entry in entries.flatten() {
+            if !entry.file_name().to_string_lossy().starts_with(STASH_PREFIX) {
+                continue;
             }
+
+            let modified =
+                entry.metadata().and_then(|stash| stash.modified()).unwrap_or(UNIX_EPOCH);
+            let since_epoch = modified.duration_since(UNIX_EPOCH).unwrap_or_default();
+            let stashed_at = Wall(since_epoch.saturating_millis());
+            let origin = LeftoverOrigin::Agent(name.clone());
+            stashes.push(Leftover::measure(origin, entry.path(), stashed_at));
         }
+
         stashes
     }
 
-    /// Stores the files of a leftover; those of a stash may belong to other users.
+    /// Puts the files of a leftover into the content store.
     pub(crate) fn store_leftover(&self, leftover: &Leftover) -> io::Result<ContentId> {
-        let proxy = leftover.stash_owner().map_or(Ok(None), |name| self.proxy_for(name))?;
+        // The files of a stash may belong to other users, so they are read through the proxy.
+        let proxy = match leftover.stash_owner() {
+            Some(name) => self.proxy_for(name)?,
+            None => None,
+        };
+
         self.content.put_tree_through(proxy.as_ref(), &leftover.path).map_err(io::Error::other)
     }
 
@@ -105,7 +125,8 @@ impl DataFolders {
         self.record_stashes(name, &[])
     }
 
-    /// Adds the `patterns` of stashed files to the catalog, or drops all if no such file is left.
+    /// Adds the `patterns` of stashed files to the catalog. If no stash is left, clears the
+    /// catalog's patterns instead.
     fn record_stashes(&self, name: &Name, patterns: &[String]) -> io::Result<()> {
         if self.stashes(name).is_empty() {
             self.update(name, |catalog| catalog.stashed.clear())?;
@@ -115,13 +136,15 @@ impl DataFolders {
         Ok(())
     }
 
-    /// Renames a stash, so that it belongs to no data set.
+    /// Gives a stash a random name, so that it belongs to no data set and no start moves it back.
     fn detach_stash(&self, name: &Name, stash: &Path) -> io::Result<()> {
         let no_set = DataSetId(u64::from_le_bytes(entropy::bytes().map_err(io::Error::other)?));
         fs::rename(stash, self.stash_path(name, no_set))?;
+        tracing::info!(agent = %name, "excluded files are set aside: their paths are taken");
         folder::sync(&self.agent_path(name))
     }
 
+    /// Moves the selected files. Returns `false` if some of them had to stay behind.
     fn move_files(
         &self,
         name: &Name,

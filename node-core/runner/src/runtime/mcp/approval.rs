@@ -17,7 +17,7 @@ use covey_types::{
     mcp::{self, Members},
 };
 use parking_lot::Mutex;
-use serde_json::json;
+use serde_json::{json, value::RawValue};
 use tokio::time::{Instant, timeout};
 
 use super::McpRequest;
@@ -28,8 +28,8 @@ use crate::{
 
 /// Time for an answer in milliseconds: enough to walk to a different device.
 const ANSWER_TIMEOUT_MS: u64 = 10 * 60_000;
-/// Time after a question in which a repeated call may use its answer. It exceeds the time for the
-/// answer, so that a late approval is of use too.
+/// Time after a question in which a repeated call may use its answer. It is longer than
+/// `ANSWER_TIMEOUT_MS`, so that an approval at the last moment can still be used.
 const ANSWER_LIFETIME: Duration = Duration::from_mins(15);
 /// Interval of the progress notifications, with which some clients keep waiting.
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(15);
@@ -51,10 +51,12 @@ pub(super) struct Approvals {
 struct PendingApproval {
     question: HostQuestion,
     asked: Instant,
+    /// Task that asks people. It yields their answer as JSON, or `None` if nobody answers in time.
     answer: Task<Result<Option<String>, String>>,
 }
 
-/// Question of a waiting call. Returns to the unclaimed questions on drop, unless it has ended.
+/// Guard for the question of a waiting call. If the call is cancelled, dropping the guard puts the
+/// question among the unclaimed questions.
 struct ApprovalClaim<'a> {
     approvals: &'a Approvals,
     pending: Option<PendingApproval>,
@@ -75,27 +77,31 @@ impl Approvals {
         if self.options.approve.is_empty() || request.method != "tools/call" {
             return Ok(());
         }
+
         let params: Members =
             serde_json::from_slice(request.params).map_err(|error| error.to_string())?;
         let Some(question) = self.question_about(&params)? else { return Ok(()) };
         let token = mcp::meta(&params).ok().and_then(|mut meta| meta.remove("progressToken"));
+
         let mut claim = ApprovalClaim { approvals: self, pending: None };
         let pending = claim.pending.insert(self.claim(node, question));
+
         let mut progress = 0.0;
         let answer = loop {
             if let Ok(answer) = timeout(PROGRESS_INTERVAL, &mut pending.answer).await {
                 break answer;
             }
+
             progress += PROGRESS_STEP;
             if let Some(token) = &token {
-                let text = "Waiting for the approval of a person";
-                let params =
-                    json!({ "progressToken": token, "progress": progress, "message": text });
-                let line = json_rpc::begin("notifications/progress", params.to_string().as_bytes());
-                let _lost = request.progress.try_send(json_rpc::finish_notice(line));
+                // A slow client may miss a notification.
+                let _ = request.progress.try_send(progress_notification(token, progress));
             }
         };
+
+        // An answer is valid for a single call, so it must not return to the unclaimed questions.
         drop(claim.pending.take());
+
         match answer.unwrap_or_else(|error| Err(error.to_string())) {
             Ok(Some(answer)) if answer == "true" => Ok(()),
             Ok(Some(_)) => Err("a person has rejected the call".to_owned()),
@@ -106,26 +112,27 @@ impl Approvals {
 
     /// Returns the question about a call; `None` if its tool needs no approval.
     fn question_about(&self, params: &Members) -> Result<Option<HostQuestion>, String> {
-        // Some JSON parsers ignore case, and could take `Name` for the name that was checked.
-        let name_count = params.keys().filter(|key| key.eq_ignore_ascii_case("name")).count();
-        let name = params.get("name").filter(|_| name_count == 1);
-        let tool: Option<String> = name.and_then(|name| serde_json::from_str(name.get()).ok());
-        let tool = tool.ok_or("the call does not name a single tool")?;
+        let tool = tool_name(params).ok_or("the call does not name a single tool")?;
+
         if !self.options.needs_approval(&tool) {
             return Ok(None);
         }
+
+        // The person sees the arguments, together with any other parameters that the call has.
         let mut shown = params.clone();
         shown.retain(|key, _| key != "name" && key != mcp::META);
         let details = match shown.get("arguments") {
             Some(arguments) if shown.len() == 1 => visible(arguments.get()),
-            Some(_) | None => visible(mcp::encode(&shown).get()),
+            _ => visible(mcp::encode(&shown).get()),
         };
+
         if details.len() > QuestionPlan::MAX_DETAILS_BYTES {
             return Err(format!(
                 "a person has to read its arguments, which have more than {} bytes",
                 QuestionPlan::MAX_DETAILS_BYTES
             ));
         }
+
         Ok(Some(HostQuestion {
             agent: self.agent.clone(),
             text: format!("Allow {} to run the tool {tool:?} with these arguments?", self.agent),
@@ -140,12 +147,20 @@ impl Approvals {
     fn claim(&self, node: &Arc<dyn NodeApi>, question: HostQuestion) -> PendingApproval {
         let mut unclaimed = self.unclaimed.lock();
         unclaimed.retain(|pending| pending.asked.elapsed() < ANSWER_LIFETIME);
-        let index = unclaimed.iter().position(|pending| pending.question == question);
-        index.and_then(|index| unclaimed.remove(index)).unwrap_or_else(|| {
-            let (node, copy) = (Arc::clone(node), question.clone());
-            let answer = Task::spawn(async move { node.ask(copy).await });
-            PendingApproval { question, asked: Instant::now(), answer }
-        })
+
+        if let Some(index) = unclaimed.iter().position(|pending| pending.question == question)
+            && let Some(pending) = unclaimed.remove(index)
+        {
+            return pending;
+        }
+
+        // The question runs in a task of its own, so that it stays open if the call is cancelled.
+        let answer = Task::spawn({
+            let node = Arc::clone(node);
+            let question = question.clone();
+            async move { node.ask(question).await }
+        });
+        PendingApproval { question, asked: Instant::now(), answer }
     }
 }
 
@@ -153,10 +168,31 @@ impl Drop for ApprovalClaim<'_> {
     fn drop(&mut self) {
         let mut unclaimed = self.approvals.unclaimed.lock();
         unclaimed.extend(self.pending.take());
+
         if unclaimed.len() > Questions::MAX_OPEN_PER_ASKER {
             drop(unclaimed.pop_front());
         }
     }
+}
+
+/// Returns the name of the tool that a call runs; `None` if it is missing or ambiguous.
+fn tool_name(params: &Members) -> Option<String> {
+    // Some JSON parsers ignore case, so the server could run `Name` after `name` was checked.
+    let name_count = params.keys().filter(|key| key.eq_ignore_ascii_case("name")).count();
+    if name_count != 1 {
+        return None;
+    }
+
+    let name = params.get("name")?;
+    serde_json::from_str(name.get()).ok()
+}
+
+/// Encodes the notification that tells a client that its call still waits for an approval.
+fn progress_notification(token: &RawValue, progress: f64) -> Vec<u8> {
+    let text = "Waiting for the approval of a person";
+    let params = json!({ "progressToken": token, "progress": progress, "message": text });
+    let line = json_rpc::begin("notifications/progress", params.to_string().as_bytes());
+    json_rpc::finish_notice(line)
 }
 
 /// Encodes a refusal as the result of a tool, so that the model reads the reason.

@@ -1,4 +1,4 @@
-//! Node for tests, whose questions the test answers.
+//! Stand-in for the node in the MCP tests. The test plays the person who answers its questions.
 
 use std::path::PathBuf;
 
@@ -20,8 +20,10 @@ use crate::node_api::{
 /// Node whose secrets all have the value `horse`.
 #[derive(Debug, Default)]
 pub(super) struct FakeNode {
+    /// Open questions, the oldest first, each with the channel for its answer.
     questions: Mutex<Vec<(HostQuestion, oneshot::Sender<String>)>>,
     asked: Notify,
+    /// Stored OAuth sign-in.
     pub(super) tokens: Mutex<Option<SecretValue>>,
 }
 
@@ -47,8 +49,10 @@ impl NodeApi for FakeNode {
     }
 
     fn secrets(&self, names: Vec<SecretName>) -> BoxFuture<'_, Result<AgentSecrets, String>> {
-        let with_value = |name| (name, SecretValue::new("horse".to_owned()).unwrap());
-        let secrets: AgentSecrets = names.into_iter().map(with_value).collect();
+        let secrets: AgentSecrets = names
+            .into_iter()
+            .map(|name| (name, SecretValue::new("horse".to_owned()).unwrap()))
+            .collect();
         Box::pin(ready(Ok(secrets)))
     }
 

@@ -1,4 +1,9 @@
 //! Session with an MCP server at a port of its program or at a URL (Streamable HTTP).
+//!
+//! Each request is one HTTP POST. Its response is either a single message, or a stream of
+//! server-sent events that carries progress notifications before the result. A server is either
+//! *stateless*, or keeps a *session* that begins with `initialize`; the first request finds out
+//! which kind it is.
 
 use std::{
     collections::BTreeMap,
@@ -22,14 +27,10 @@ use hyper::{
 use reqwest::Body;
 use serde::Deserialize;
 use serde_json::{json, value::RawValue};
-use tokio::{
-    runtime::Handle,
-    sync::{Mutex, mpsc},
-    time::timeout,
-};
+use tokio::{runtime::Handle, sync::Mutex, time::timeout};
 
 use super::{
-    MAX_MESSAGE_LEN, McpRequest, SERVER_LOST, answer_as_client, api_error, failure,
+    MAX_MESSAGE_LEN, McpRequest, ProgressClient, SERVER_LOST, answer_as_client, api_error, failure,
     remote::RemoteServer,
 };
 use crate::{
@@ -62,10 +63,13 @@ pub(crate) enum HttpTarget {
 /// Session with a server over HTTP; opened by the first request.
 #[derive(Debug, Default)]
 pub(super) struct HttpSession {
+    /// Locked while a session is being opened, so that concurrent requests share that session.
     open: Mutex<Option<Arc<OpenSession>>>,
+    /// Id of the latest request of a client. The node's own requests all have the id 0.
     last_id: AtomicU64,
 }
 
+/// Settings that were agreed with the server, and that every request needs.
 #[derive(Clone, Debug)]
 struct OpenSession {
     target: HttpTarget,
@@ -85,9 +89,6 @@ struct OpenSession {
 
 /// JSON Schemas of the arguments of tools, by the names of the tools.
 type ToolSchemas = BTreeMap<String, Box<RawValue>>;
-
-/// Progress token of a client, and the channel that carries the notifications to that client.
-type ProgressClient = (Box<RawValue>, mpsc::Sender<Vec<u8>>);
 
 /// Request to a server; cancelled on drop, unless it was answered.
 struct HttpRequest {
@@ -141,48 +142,59 @@ impl HttpSession {
         request: McpRequest<'_>,
     ) -> NodeApiResult {
         let result = self.attempt(target, &request).await;
-        if !matches!(&result, Err(error) if error.code == headers::MISMATCH) {
+        let lacks_header = matches!(&result, Err(error) if error.code == headers::MISMATCH);
+        if !lacks_header {
             return result;
         }
+
         let session = self.open(target).await?;
         // A server with sessions may use this code for any failure of a tool. The request is not
         // retried, because the tool must not run twice.
         if session.lifecycle == McpLifecycle::Session {
             return result;
         }
-        // The server rejected the request because the header of an argument is missing. Loads the
-        // schemas that name these headers, and retries.
-        let schemas_result = timeout(OPEN_TIMEOUT, session.read_schemas()).await;
-        let Ok(Ok(schemas)) = schemas_result else { return result };
+
+        // The server rejected the request because the header of an argument is missing. Load the
+        // schemas that name these headers, and retry.
+        let Ok(Ok(schemas)) = timeout(OPEN_TIMEOUT, session.read_schemas()).await else {
+            return result;
+        };
+
         let session = OpenSession { schemas, ..OpenSession::clone(&session) };
         *self.open.lock().await = Some(Arc::new(session));
         self.attempt(target, &request).await
     }
 
+    /// Sends a request and reads its result, opening a new session if the server has lost ours.
     async fn attempt(&self, target: &HttpTarget, request: &McpRequest<'_>) -> NodeApiResult {
         let McpRequest { method, params, progress } = request;
         let id = self.last_id.fetch_add(1, Ordering::Relaxed) + 1;
         let mut in_flight =
             HttpRequest { session: self.open(target).await?, id, is_answered: false };
+
         let (mut response, mut token) = in_flight.session.send(method, params, id).await?;
         if in_flight.session.is_session_lost(response.status()) {
             // The server has forgotten the session and has not handled the request, so a retry in a
             // new session is safe.
+            tracing::debug!("MCP server has lost the session; opening a new one");
             self.open.lock().await.take_if(|current| Arc::ptr_eq(current, &in_flight.session));
             in_flight.session = self.open(target).await?;
             (response, token) = in_flight.session.send(method, params, id).await?;
         }
-        let progress = token.map(|token| (token, progress.clone()));
+
+        let progress = token.map(|token| ProgressClient { token, lines: progress.clone() });
         let result = in_flight.session.read(response, id, progress).await;
         in_flight.is_answered = true;
         result
     }
 
+    /// Returns the current session, and opens a session first if there is none.
     async fn open(&self, target: &HttpTarget) -> Result<Arc<OpenSession>, NodeApiError> {
         let mut cached_session = self.open.lock().await;
         if let Some(session) = &*cached_session {
             return Ok(Arc::clone(session));
         }
+
         let session = Arc::new(OpenSession::begin(target).await?);
         *cached_session = Some(Arc::clone(&session));
         Ok(session)
@@ -202,32 +214,39 @@ impl OpenSession {
             schemas: ToolSchemas::new(),
             tasks: TaskSet::default(),
         };
+
         let discovery = async {
             let (response, _) = stateless.send("server/discover", b"", 0).await?;
             stateless.read(response, 0, None).await
         };
-        let discovery_result = timeout(OPEN_TIMEOUT, discovery).await;
-        if let Ok(Ok(description)) = discovery_result {
+        if let Ok(Ok(description)) = timeout(OPEN_TIMEOUT, discovery).await {
             return Ok(Self { description, ..stateless });
         }
+
         let session = Self { lifecycle: McpLifecycle::Session, revision: None, ..stateless };
-        let result = timeout(OPEN_TIMEOUT, session.initialize()).await;
-        result.unwrap_or_else(|_elapsed| Err(failure("the server does not answer `initialize`")))
+        match timeout(OPEN_TIMEOUT, session.initialize()).await {
+            Ok(result) => result,
+            Err(_elapsed) => Err(failure("the server does not answer `initialize`")),
+        }
     }
 
+    /// Performs the `initialize` handshake, and returns the session that it has negotiated.
     async fn initialize(&self) -> Result<Self, NodeApiError> {
         let [revision, ..] = mcp::SESSION_REVISIONS;
         let client = json!({ "name": "covey", "version": env!("CARGO_PKG_VERSION") });
         let params =
             json!({ "protocolVersion": revision, "capabilities": {}, "clientInfo": client });
+
         let (response, _) = self.send("initialize", params.to_string().as_bytes(), 0).await?;
         let id = response.headers().get(SESSION_HEADER).cloned();
         let description = self.read(response, 0, None).await?;
+
         let Initialized { protocol_version } =
             serde_json::from_slice(&description).map_err(|error| {
                 failure(&format!("the server reported no protocol revision: {error}"))
             })?;
         let revision = protocol_version.parse().ok();
+
         let session = Self { description, revision, id, ..self.clone() };
         session.post(Vec::new(), notification("initialized", "{}")).await?;
         Ok(session)
@@ -237,16 +256,19 @@ impl OpenSession {
     async fn read_schemas(&self) -> Result<ToolSchemas, NodeApiError> {
         let mut schemas = ToolSchemas::new();
         let mut params = Members::new();
+
         for _ in 0..mcp::MAX_PAGES {
-            let page = mcp::encode(&params);
-            let (response, _) = self.send("tools/list", page.get().as_bytes(), 0).await?;
+            let encoded_params = mcp::encode(&params);
+            let (response, _) = self.send("tools/list", encoded_params.get().as_bytes(), 0).await?;
             let page = self.read(response, 0, None).await?;
             let ToolPage { tools, next_cursor } = serde_json::from_slice(&page)
                 .map_err(|error| failure(&format!("the server has no list of tools: {error}")))?;
             schemas.extend(tools.into_iter().map(|tool| (tool.name, tool.input_schema)));
+
             let Some(cursor) = next_cursor else { break };
             params.insert("cursor".to_owned(), cursor);
         }
+
         Ok(schemas)
     }
 
@@ -263,10 +285,12 @@ impl OpenSession {
         params: &[u8],
         id: u64,
     ) -> Result<(Response<Body>, Option<Box<RawValue>>), NodeApiError> {
-        let invalid = |error: serde_json::Error| NodeApiError::invalid_params(&error.to_string());
-        let (params, token) = mcp::for_server(params, self.lifecycle, id).map_err(invalid)?;
+        let (params, token) = mcp::for_server(params, self.lifecycle, id)
+            .map_err(|error| NodeApiError::invalid_params(&error.to_string()))?;
         let body = json_rpc::finish(json_rpc::begin(method, params.as_bytes()), id);
-        Ok((self.post(self.mirrored_headers(method, &params), body).await?, token))
+
+        let response = self.post(self.mirrored_headers(method, &params), body).await?;
+        Ok((response, token))
     }
 
     /// Returns the headers in which a stateless server expects copies of the method and of some
@@ -275,30 +299,44 @@ impl OpenSession {
         if self.lifecycle == McpLifecycle::Session {
             return Vec::new();
         }
+
         let params: Members = serde_json::from_str(params).unwrap_or_default();
-        let schema = |tool: &str| self.schemas.get(tool).cloned();
-        let name_value_pairs = headers::for_request(method, &params, schema).into_iter();
-        // Skips a header whose name or value is invalid; the server then refuses the request.
-        let encode = |(name, text): (String, String)| {
-            let value = HeaderValue::try_from(headers::encode(&text)).ok()?;
-            Some((HeaderName::try_from(name).ok()?, value))
-        };
-        name_value_pairs.filter_map(encode).collect()
+        let expected =
+            headers::for_request(method, &params, |tool| self.schemas.get(tool).cloned());
+
+        let mut mirrored = Vec::new();
+        for (name, text) in expected {
+            // A header with an invalid name or value is skipped; the server then refuses the
+            // request.
+            if let Ok(name) = HeaderName::try_from(name)
+                && let Ok(value) = HeaderValue::try_from(headers::encode(&text))
+            {
+                mirrored.push((name, value));
+            }
+        }
+        mirrored
     }
 
+    /// Posts one message with the headers of the session.
     async fn post(
         &self,
-        headers: Vec<(HeaderName, HeaderValue)>,
+        extra_headers: Vec<(HeaderName, HeaderValue)>,
         body: Vec<u8>,
     ) -> Result<Response<Body>, NodeApiError> {
-        let fixed_headers = [
+        let mut headers: HeaderMap = [
             (ACCEPT, HeaderValue::from_static("application/json, text/event-stream")),
             (CONTENT_TYPE, HeaderValue::from_static("application/json")),
-        ];
-        let revision = self.revision.clone().map(|revision| (REVISION_HEADER, revision));
-        let session = self.id.clone().map(|id| (SESSION_HEADER, id));
-        let mut headers: HeaderMap =
-            fixed_headers.into_iter().chain(headers).chain(revision).chain(session).collect();
+        ]
+        .into_iter()
+        .chain(extra_headers)
+        .collect();
+        if let Some(revision) = &self.revision {
+            headers.append(REVISION_HEADER, revision.clone());
+        }
+        if let Some(id) = &self.id {
+            headers.append(SESSION_HEADER, id.clone());
+        }
+
         match &self.target {
             HttpTarget::Port(port) => {
                 let host = HeaderValue::try_from(format!("localhost:{port}"));
@@ -306,7 +344,7 @@ impl OpenSession {
                 let url = format!("http://{}:{port}{PATH}", Ipv4Addr::LOCALHOST);
                 post_to(&url, headers, body.into()).await
             }
-            // Boxed, because this future would enlarge that of every call.
+            // Without the box, this large future would enlarge the future of every call.
             HttpTarget::Remote(server) => Box::pin(server.post(headers, body.into())).await,
         }
     }
@@ -323,6 +361,7 @@ impl OpenSession {
         let kind = response.headers().get(CONTENT_TYPE);
         let is_stream = kind.is_some_and(|kind| kind.as_bytes().starts_with(b"text/event-stream"));
         let mut messages = ResponseMessages { is_stream, ..ResponseMessages::default() };
+
         let mut body = response.into_body();
         while let Some(frame) = body.frame().await {
             let Ok(data) = frame.map_err(connection_lost)?.into_data() else { continue };
@@ -332,13 +371,13 @@ impl OpenSession {
                 }
             }
         }
-        // Handles the rest of the body: a single message, or a last event without its terminating
-        // blank line.
+
+        // The rest of the body is a single message, or a last event without its closing blank line.
         let last = if is_stream { &messages.data } else { &messages.line };
-        let result = self.handle(last, id, progress.as_ref()).await;
-        result.unwrap_or_else(|| {
-            Err(failure(&format!("the server sent status {status} without an answer")))
-        })
+        match self.handle(last, id, progress.as_ref()).await {
+            Some(result) => result,
+            None => Err(failure(&format!("the server sent status {status} without an answer"))),
+        }
     }
 
     /// Handles one message from the server. Returns the result if the message is the response to
@@ -360,19 +399,18 @@ impl OpenSession {
             ProgramMessage::Notification { method, params }
                 if method == "notifications/progress" =>
             {
-                if let (Some((token, client)), Some((request_id, params))) =
-                    (progress, mcp::parse_progress(&params))
+                if let Some(client) = progress
+                    && let Some((request_id, params)) = mcp::parse_progress(&params)
                     && request_id == id
                 {
-                    let params = mcp::with_token(params, token);
-                    let line = json_rpc::begin("notifications/progress", params.as_bytes());
-                    let _lost = client.try_send(json_rpc::finish_notice(line));
+                    client.report(params);
                 }
             }
             // The server may wait for the response before it continues.
             ProgramMessage::Request { id, method, .. } => {
                 let response = json_rpc::answer(&id, answer_as_client(&method));
-                let _program_gone = timeout(OPEN_TIMEOUT, self.post(Vec::new(), response)).await;
+                // If the server is gone, the caller notices that when it reads on.
+                let _ = timeout(OPEN_TIMEOUT, self.post(Vec::new(), response)).await;
             }
             ProgramMessage::Answer { .. }
             | ProgramMessage::Log(_)
@@ -380,6 +418,7 @@ impl OpenSession {
             | ProgramMessage::NotStarted(_)
             | ProgramMessage::Notification { .. } => {}
         }
+
         None
     }
 }
@@ -390,19 +429,21 @@ impl Drop for HttpRequest {
         if self.is_answered || self.session.lifecycle == McpLifecycle::Stateless {
             return;
         }
+        let Ok(runtime) = Handle::try_current() else { return };
+
+        // `drop` cannot wait, so a task sends the cancellation. The server may be gone by then.
         let session = Arc::clone(&self.session);
         let id = self.id;
-        if let Ok(runtime) = Handle::try_current() {
-            let cancel = async move {
-                let body = notification("cancelled", &format!(r#"{{"requestId":{id}}}"#));
-                let _program_gone = timeout(OPEN_TIMEOUT, session.post(Vec::new(), body)).await;
-            };
-            self.session.tasks.spawn_on(cancel, &runtime);
-        }
+        let cancel = async move {
+            let body = notification("cancelled", &format!(r#"{{"requestId":{id}}}"#));
+            let _ = timeout(OPEN_TIMEOUT, session.post(Vec::new(), body)).await;
+        };
+        self.session.tasks.spawn_on(cancel, &runtime);
     }
 }
 
-/// Posts a message. The error tells a request that was not sent from a request that is lost.
+/// Posts a message. The error has the code `SERVER_LOST` only if the server may have received the
+/// message.
 pub(super) async fn post_to(
     url: &str,
     headers: HeaderMap,
@@ -439,6 +480,7 @@ impl ResponseMessages {
             match byte {
                 b'\n' if self.is_stream => {
                     let line = mem::take(&mut self.line);
+                    // A blank line ends an event. Fields other than `data` are ignored.
                     if line.trim_ascii().is_empty() && !self.data.is_empty() {
                         messages.push(mem::take(&mut self.data));
                     } else if let Some(data) = line.strip_prefix(b"data:") {
@@ -449,10 +491,12 @@ impl ResponseMessages {
                 byte => self.line.push(*byte),
             }
         }
+
         if self.line.len() + self.data.len() > MAX_MESSAGE_LEN {
             let text = format!("the answer has more than the {MAX_MESSAGE_LEN} bytes of a message");
             return Err(failure(&text));
         }
+
         Ok(messages)
     }
 }
@@ -462,6 +506,7 @@ mod tests {
     use tokio::{
         io::{AsyncReadExt as _, AsyncWriteExt as _},
         net::TcpListener,
+        sync::mpsc,
     };
 
     use super::*;

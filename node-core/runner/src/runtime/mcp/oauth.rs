@@ -1,4 +1,4 @@
-//! OAuth client for remote MCP servers, by the chapter "Authorization" of the MCP specification.
+//! OAuth client for remote MCP servers, following "Authorization" in the MCP specification.
 //!
 //! The client finds the authorization server (RFC 9728, RFC 8414), registers as a public client
 //! (RFC 7591), and uses the code flow with PKCE (RFC 7636) for a single resource (RFC 8707). No
@@ -24,9 +24,9 @@ use crate::http_client;
 
 /// Timeout of one request to an authorization server, which answers within seconds.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(20);
-/// Maximum length of a response in bytes; metadata have a few thousand.
+/// Maximum length of a response in bytes. A metadata document has only a few thousand.
 const MAX_RESPONSE_LEN: usize = 256 << 10;
-/// Seconds before its end at which an access token is renewed, so that it lasts for a request.
+/// An access token is renewed this many seconds early, so that it does not expire during a request.
 const EXPIRY_MARGIN_S: u64 = 30;
 const JSON: &str = "application/json";
 
@@ -71,10 +71,13 @@ pub(super) struct SignIn {
     /// Page at which the person signs in.
     pub(super) link: Url,
     client: OauthClient,
+    /// Identifier of the authorization server.
     issuer: String,
     /// `true` if the server promises to name the issuer in its redirect (RFC 9207).
     names_issuer: bool,
+    /// Random value that the redirect must repeat, which ties the redirect to this sign-in.
     state: String,
+    /// PKCE secret, which proves that the client that redeems the code has also requested it.
     verifier: String,
 }
 
@@ -124,6 +127,7 @@ impl SignIn {
         let issuer = discover_issuer(&server, &resource).await?;
         let mut link = trusted_url(&server, &issuer.authorization_endpoint)?;
         let token_endpoint = trusted_url(&server, &issuer.token_endpoint)?.into();
+
         let registration = register(&server, &issuer).await?;
         let client = OauthClient {
             server: url.to_owned(),
@@ -132,11 +136,14 @@ impl SignIn {
             id: registration.client_id,
             secret: registration.client_secret.and_then(|secret| SecretValue::new(secret).ok()),
         };
-        let (state, verifier) = (random_text()?, random_text()?);
-        let scope = challenge_parameter(challenge, "scope")
-            .map(str::to_owned)
-            .or_else(|| resource.scopes_supported.map(|scopes| scopes.join(" ")))
-            .filter(|scope| !scope.is_empty());
+
+        let state = random_text()?;
+        let verifier = random_text()?;
+        let scope = match challenge_parameter(challenge, "scope") {
+            Some(scope) => scope.to_owned(),
+            None => resource.scopes_supported.unwrap_or_default().join(" "),
+        };
+
         link.query_pairs_mut()
             .append_pair("response_type", "code")
             .append_pair("client_id", &client.id)
@@ -144,8 +151,11 @@ impl SignIn {
             .append_pair("state", &state)
             .append_pair("code_challenge", &code_challenge(&verifier))
             .append_pair("code_challenge_method", "S256")
-            .append_pair("resource", &client.resource)
-            .extend_pairs(scope.map(|scope| ("scope", scope)));
+            .append_pair("resource", &client.resource);
+        if !scope.is_empty() {
+            link.query_pairs_mut().append_pair("scope", &scope);
+        }
+
         let names_issuer = issuer.authorization_response_iss_parameter_supported;
         Ok(Self { link, client, issuer: issuer.issuer, names_issuer, state, verifier })
     }
@@ -163,20 +173,22 @@ impl SignIn {
         self.client.request_tokens(&grant).await
     }
 
+    /// Returns the authorization code in `address`, after checking that it answers this sign-in.
     fn code_in(&self, address: &str) -> Result<String, &'static str> {
         let query = address.trim().split_once('?').map_or("", |(_, query)| query);
-        let url = Url::parse(&format!("{SIGN_IN_CALLBACK}?{query}")).ok();
-        let value = |name: &str| {
-            let pair = url.as_ref()?.query_pairs().find(|(key, _)| key == name);
-            pair.map(|(_, value)| value.into_owned())
-        };
-        if value("state").as_ref() != Some(&self.state) {
+        if query_value(query, "state").as_ref() != Some(&self.state) {
             return Err("the address does not belong to this sign-in");
         }
-        if value("iss").map_or(self.names_issuer, |issuer| issuer != self.issuer) {
+
+        let is_from_issuer = match query_value(query, "iss") {
+            Some(issuer) => issuer == self.issuer,
+            None => !self.names_issuer,
+        };
+        if !is_from_issuer {
             return Err("the address comes from a different server");
         }
-        value("code").ok_or("the access was not granted")
+
+        query_value(query, "code").ok_or("the access was not granted")
     }
 }
 
@@ -184,7 +196,10 @@ impl OauthTokens {
     /// Parses stored tokens; `None` if they belong to a different server than `url`.
     pub(super) fn decode(stored: &SecretValue, url: &str) -> Option<Self> {
         let tokens: Self = serde_json::from_str(stored.reveal()).ok()?;
-        (tokens.client.server == url).then_some(tokens)
+        if tokens.client.server != url {
+            return None;
+        }
+        Some(tokens)
     }
 
     /// Encodes the tokens as the value of a secret.
@@ -198,6 +213,7 @@ impl OauthTokens {
         let Some(refresh) = &self.refresh else {
             return Err(OauthError::Refused("the sign-in has expired".to_owned()));
         };
+
         let grant = [("grant_type", "refresh_token"), ("refresh_token", refresh.reveal())];
         let mut tokens = self.client.request_tokens(&grant).await?;
         tokens.refresh.get_or_insert_with(|| refresh.clone());
@@ -206,36 +222,50 @@ impl OauthTokens {
 }
 
 impl OauthClient {
+    /// Exchanges a `grant`, which is a code or a refresh token, for tokens.
     async fn request_tokens(&self, grant: &[(&str, &str)]) -> Result<OauthTokens, OauthError> {
         let endpoint = Url::parse(&self.token_endpoint).map_err(|error| unsupported(&error))?;
-        // A form has the encoding of a query.
-        let mut form = endpoint.clone();
-        form.query_pairs_mut()
+
+        // A form is encoded like a query, so a copy of the URL serves as the encoder.
+        let mut encoder = endpoint.clone();
+        encoder
+            .query_pairs_mut()
             .clear()
             .extend_pairs(grant)
             .append_pair("client_id", &self.id)
             .append_pair("resource", &self.resource)
             .extend_pairs(self.secret.as_ref().map(|secret| ("client_secret", secret.reveal())));
-        let form = form.query().unwrap_or_default().to_owned();
+        let form = encoder.query().unwrap_or_default().to_owned();
+
         let body = Some(("application/x-www-form-urlencoded", form));
-        let response: Option<TokenResponse> = fetch(&endpoint, body).await?;
-        let response = response
-            .ok_or_else(|| OauthError::Refused("the server has issued no token".to_owned()))?;
-        let end = |lifetime_s: u64| {
-            let lifetime_ms = lifetime_s.saturating_sub(EXPIRY_MARGIN_S).saturating_mul(1_000);
-            Wall(clock::wall().0.saturating_add(lifetime_ms))
+        let Some(response) = fetch::<TokenResponse>(&endpoint, body).await? else {
+            return Err(OauthError::Refused("the server has issued no token".to_owned()));
         };
+
         Ok(OauthTokens {
             client: self.clone(),
             access: response.access_token,
             refresh: response.refresh_token.and_then(|token| SecretValue::new(token).ok()),
-            expires: response.expires_in.filter(|lifetime_s| *lifetime_s > 0).map(end),
+            expires: response.expires_in.filter(|lifetime_s| *lifetime_s > 0).map(renewal_time),
         })
     }
 }
 
-/// Reads the metadata of an MCP server. A server without any is its own authorization server, as
-/// in revision 2025-03-26.
+/// Returns the time at which to renew a token that was just issued for `lifetime_s` seconds.
+fn renewal_time(lifetime_s: u64) -> Wall {
+    let usable_ms = lifetime_s.saturating_sub(EXPIRY_MARGIN_S).saturating_mul(1_000);
+    Wall(clock::wall().0.saturating_add(usable_ms))
+}
+
+/// Returns the decoded value of the parameter `name` in the `query` of a redirect.
+fn query_value(query: &str, name: &str) -> Option<String> {
+    let url = Url::parse(&format!("{SIGN_IN_CALLBACK}?{query}")).ok()?;
+    let (_, value) = url.query_pairs().find(|(key, _)| key == name)?;
+    Some(value.into_owned())
+}
+
+/// Reads the metadata of an MCP server. A server without metadata is its own authorization server,
+/// as in revision 2025-03-26 of MCP.
 async fn discover_resource(server: &Url, challenge: &str) -> Result<ResourceMetadata, OauthError> {
     let origin = server.origin().ascii_serialization();
     let general = format!("{origin}/.well-known/oauth-protected-resource");
@@ -243,6 +273,7 @@ async fn discover_resource(server: &Url, challenge: &str) -> Result<ResourceMeta
         Some(address) => vec![address.to_owned()],
         None => vec![format!("{general}{}", server.path().trim_end_matches('/')), general],
     };
+
     match fetch_first::<ResourceMetadata>(server, &candidates).await? {
         Some(metadata) if covers(&metadata.resource, server) => Ok(metadata),
         // The server could otherwise collect tokens that are valid at a different server.
@@ -255,32 +286,46 @@ async fn discover_resource(server: &Url, challenge: &str) -> Result<ResourceMeta
     }
 }
 
+/// Reads and checks the metadata of the first authorization server that `resource` names.
 async fn discover_issuer(
     server: &Url,
     resource: &ResourceMetadata,
 ) -> Result<IssuerMetadata, OauthError> {
-    let missing = || unsupported(&"it offers no sign-in");
-    let issuer = resource.authorization_servers.first().ok_or_else(missing)?;
+    const NO_SIGN_IN: &str = "it offers no sign-in";
+
+    let Some(issuer) = resource.authorization_servers.first() else {
+        return Err(unsupported(&NO_SIGN_IN));
+    };
+
     let url = trusted_url(server, issuer)?;
-    let (origin, path) = (url.origin().ascii_serialization(), url.path().trim_end_matches('/'));
+    let origin = url.origin().ascii_serialization();
+    let path = url.path().trim_end_matches('/');
     let candidates = [
         format!("{origin}/.well-known/oauth-authorization-server{path}"),
         format!("{origin}/.well-known/openid-configuration{path}"),
         format!("{origin}{path}/.well-known/openid-configuration"),
     ];
-    let metadata = fetch_first::<IssuerMetadata>(server, &candidates).await?.ok_or_else(missing)?;
+    let Some(metadata) = fetch_first::<IssuerMetadata>(server, &candidates).await? else {
+        return Err(unsupported(&NO_SIGN_IN));
+    };
+
     if metadata.issuer.trim_end_matches('/') != issuer.trim_end_matches('/') {
         return Err(unsupported(&"its sign-in names a different issuer"));
     }
     if !metadata.code_challenge_methods_supported.iter().any(|method| method == "S256") {
         return Err(unsupported(&"its sign-in lacks PKCE"));
     }
+
     Ok(metadata)
 }
 
+/// Registers Covey as a public client with the authorization server (RFC 7591).
 async fn register(server: &Url, issuer: &IssuerMetadata) -> Result<ClientRegistration, OauthError> {
-    let closed = || unsupported(&"its sign-in admits only programs that its provider knows");
-    let endpoint = trusted_url(server, issuer.registration_endpoint.as_ref().ok_or_else(closed)?)?;
+    const CLOSED: &str = "its sign-in admits only programs that its provider knows";
+
+    let Some(address) = &issuer.registration_endpoint else { return Err(unsupported(&CLOSED)) };
+    let endpoint = trusted_url(server, address)?;
+
     let request = json!({
         "client_name": "Covey",
         "application_type": "native",
@@ -289,7 +334,8 @@ async fn register(server: &Url, issuer: &IssuerMetadata) -> Result<ClientRegistr
         "response_types": ["code"],
         "token_endpoint_auth_method": "none",
     });
-    fetch(&endpoint, Some((JSON, request.to_string()))).await?.ok_or_else(closed)
+
+    fetch(&endpoint, Some((JSON, request.to_string()))).await?.ok_or_else(|| unsupported(&CLOSED))
 }
 
 /// Returns the first of several documents that exists.
@@ -306,8 +352,8 @@ async fn fetch_first<T: DeserializeOwned>(
     Ok(None)
 }
 
-/// Gets a JSON document, or posts a `body` with its media type. Returns `None` for a refusal, and
-/// for a different document.
+/// Gets a JSON document, or posts a `body` with its media type. Returns `None` if the server
+/// refuses the request, or responds with something that is not a `T`.
 async fn fetch<T: DeserializeOwned>(
     url: &Url,
     body: Option<(&'static str, String)>,
@@ -323,36 +369,48 @@ async fn fetch<T: DeserializeOwned>(
         }
         None => (Method::GET, Bytes::new()),
     };
+
     let exchange = async {
         let response = http_client::send(method, url.as_str(), headers, body.into()).await?;
         let status = response.status();
         http_client::read(response.into_body(), MAX_RESPONSE_LEN).await.map(|body| (status, body))
     };
-    let result = timeout(REQUEST_TIMEOUT, exchange).await;
-    let result = result.map_err(|error| unavailable(&error))?;
-    let (status, body) = result.map_err(|error| unavailable(&error))?;
+    let (status, document) = match timeout(REQUEST_TIMEOUT, exchange).await {
+        Ok(Ok(response)) => response,
+        Ok(Err(error)) => return Err(unavailable(&error)),
+        Err(elapsed) => return Err(unavailable(&elapsed)),
+    };
+
     if status.is_server_error() || status == StatusCode::TOO_MANY_REQUESTS {
         return Err(unavailable(&status));
     }
-    Ok(serde_json::from_slice(&body).ok().filter(|_| status.is_success()))
+    if !status.is_success() {
+        return Ok(None);
+    }
+
+    Ok(serde_json::from_slice(&document).ok())
 }
 
-/// Parses an address that a server has named. Without HTTPS, only the host of an unencrypted server
-/// passes, so that no server directs requests to this computer or to devices on the LAN.
+/// Parses an address that a server has named.
+///
+/// The address must use HTTPS, or else have the scheme and host of the MCP server itself. A server
+/// could otherwise direct requests to this computer or to devices on the LAN.
 fn trusted_url(server: &Url, address: &str) -> Result<Url, OauthError> {
-    let is_trusted = |url: &Url| {
-        url.scheme() == "https" || url.scheme() == server.scheme() && url.host() == server.host()
-    };
-    let url = Url::parse(address).ok().filter(is_trusted);
-    url.ok_or_else(|| unsupported(&"its sign-in uses an address without HTTPS"))
+    match Url::parse(address) {
+        Ok(url) if url.scheme() == "https" => Ok(url),
+        Ok(url) if url.scheme() == server.scheme() && url.host() == server.host() => Ok(url),
+        _ => Err(unsupported(&"its sign-in uses an address without HTTPS")),
+    }
 }
 
 /// Returns `true` if `resource` is the URL of the server, or a folder above that URL.
 fn covers(resource: &str, server: &Url) -> bool {
-    let folder = |url: &Url| format!("{}/", url.path().trim_end_matches('/'));
-    Url::parse(resource).is_ok_and(|resource| {
-        resource.origin() == server.origin() && folder(server).starts_with(&folder(&resource))
-    })
+    let Ok(resource) = Url::parse(resource) else { return false };
+
+    // The final slash keeps `/api` from covering `/api2`.
+    let resource_path = format!("{}/", resource.path().trim_end_matches('/'));
+    let server_path = format!("{}/", server.path().trim_end_matches('/'));
+    resource.origin() == server.origin() && server_path.starts_with(&resource_path)
 }
 
 /// Returns a parameter of the header `WWW-Authenticate` (RFC 9110, section 11.2).
@@ -364,6 +422,8 @@ pub(crate) fn challenge_parameter<'a>(challenge: &'a str, name: &str) -> Option<
             Some(quoted) => quoted.split_once('"')?,
             None => after.split_once(',').unwrap_or((after, "")),
         };
+
+        // The name of the parameter is the last word before the `=`.
         if before.rsplit([' ', ',']).next() == Some(name) {
             return Some(value.trim());
         }

@@ -1,7 +1,9 @@
 //! Remote MCP servers: endpoints at a URL, with a key from a secret or with a sign-in by OAuth.
 //!
-//! Only the task of the instance changes tokens. A cancelled request therefore never loses a refresh
-//! token, which many servers accept only once.
+//! A request that finds its token expired or refused sets `RemoteAccess::Renewing`, and waits. The
+//! task of the instance then renews the token, or asks a person to sign in. Because only that task
+//! changes tokens, a cancelled request never loses a refresh token, which many servers accept only
+//! once.
 
 use std::{future::pending, sync::Arc, time::Duration};
 
@@ -98,18 +100,22 @@ impl RemoteServer {
         on_started: impl FnOnce() + Send,
     ) -> ExitReason {
         let note = |text: String| log.write(LogStream::Host, text);
+
+        // An agent with a key never uses a sign-in.
         let stored = match self.key {
             Some(_) => None,
             None => self.node.sign_in(self.agent.clone()).await,
         };
         let tokens = stored.and_then(|stored| OauthTokens::decode(&stored, &self.url));
         self.access.send_replace(RemoteAccess::with(tokens.as_ref()));
+
         let start = async {
             if let Err(error) = self.reach(server, instance).await {
                 return ExitReason::NotStarted { error };
             }
             note(format!("{} answers", self.url));
             on_started();
+            // From here on, only the other two branches of the `select!` end the instance.
             pending().await
         };
         let reason = tokio::select! {
@@ -117,6 +123,7 @@ impl RemoteServer {
             error = self.maintain(tokens, &note) => ExitReason::CannotRun { error },
             order = orders.recv() => ended_by(order),
         };
+
         note(format!("ended: {reason}"));
         reason
     }
@@ -130,17 +137,24 @@ impl RemoteServer {
     ) -> Result<Response<Body>, NodeApiError> {
         for _ in 0..2 {
             let token = self.token().await?;
+            let credential =
+                self.credential(token.as_ref()).await.map_err(|reason| failure(&reason))?;
             let mut headers = headers.clone();
-            let credential = self.credential(token.as_ref()).await;
-            headers.extend(credential.map_err(|reason| failure(&reason))?);
+            headers.extend(credential);
+
             let response = post_to(&self.url, headers, body.clone()).await?;
             if response.status() != StatusCode::UNAUTHORIZED {
                 return Ok(response);
             }
-            let challenge = response.headers().get(WWW_AUTHENTICATE);
-            let challenge = challenge.and_then(|value| value.to_str().ok()).unwrap_or_default();
+
+            let challenge = match response.headers().get(WWW_AUTHENTICATE) {
+                Some(value) => value.to_str().unwrap_or_default(),
+                None => "",
+            };
+            // Another request may already have had the refused token replaced.
             self.renew_if(challenge, |current, _| current == token.as_ref());
         }
+
         Err(failure(&format!("{} refuses the sign-in", self.url)))
     }
 
@@ -155,6 +169,7 @@ impl RemoteServer {
             if attempt == START_ATTEMPTS {
                 return Err(format!("{}: {}", self.url, error.message));
             }
+
             attempt += 1;
             sleep(RETRY_INTERVAL).await;
         }
@@ -163,6 +178,7 @@ impl RemoteServer {
     /// Returns the access token, after its renewal if that is due.
     async fn token(&self) -> Result<Option<SecretValue>, NodeApiError> {
         self.renew_if("", |_, expires| expires.is_some_and(|end| end <= clock::wall()));
+
         let settled = self.wait_for(|access| !matches!(access, RemoteAccess::Renewing { .. }));
         match timeout(RENEWAL_TIMEOUT, settled).await {
             Ok(RemoteAccess::Open { token, .. }) => Ok(token),
@@ -188,7 +204,8 @@ impl RemoteServer {
         };
         let Some(secret) = key.as_ref().or(token) else { return Ok(None) };
         let secret = secret.reveal().trim();
-        let (name, value) = match &self.header {
+
+        let (name, text) = match &self.header {
             Some(name) => {
                 let name =
                     HeaderName::try_from(name.as_str()).map_err(|error| error.to_string())?;
@@ -196,7 +213,8 @@ impl RemoteServer {
             }
             None => (AUTHORIZATION, format!("Bearer {secret}")),
         };
-        let mut value = HeaderValue::try_from(value)
+
+        let mut value = HeaderValue::try_from(text)
             .map_err(|_| "the key has several lines: change its secret".to_owned())?;
         value.set_sensitive(true);
         Ok(Some((name, value)))
@@ -210,6 +228,7 @@ impl RemoteServer {
     ) {
         self.access.send_if_modified(|access| {
             let RemoteAccess::Open { token, expires } = &*access else { return false };
+
             let is_due = is_stale(token.as_ref(), *expires);
             if is_due {
                 *access = RemoteAccess::Renewing { challenge: challenge.to_owned() };
@@ -218,6 +237,7 @@ impl RemoteServer {
         });
     }
 
+    /// Waits until the state of the credentials meets `condition`, and returns that state.
     async fn wait_for(&self, condition: fn(&RemoteAccess) -> bool) -> RemoteAccess {
         let mut changes = self.access.subscribe();
         loop {
@@ -229,6 +249,7 @@ impl RemoteServer {
     }
 
     /// Gets new tokens whenever requests need them. Returns the reason once the server is unusable.
+    /// `note` writes a line to the agent's log.
     async fn maintain(
         &self,
         mut tokens: Option<OauthTokens>,
@@ -238,17 +259,22 @@ impl RemoteServer {
         loop {
             let due = self.wait_for(|access| matches!(access, RemoteAccess::Renewing { .. })).await;
             let RemoteAccess::Renewing { challenge } = due else { continue };
+
+            // Unlike a token, a key cannot be renewed.
             if let Some(name) = &self.key {
                 return format!("{url} refuses the key: change the secret {name}");
             }
+
             match self.new_tokens(tokens.as_ref(), &challenge).await {
                 Ok(new_tokens) => {
-                    // An access token alone is not worth a write and an event every hour.
+                    // The tokens are not stored again while the refresh token stays the same. A new
+                    // access token alone is not worth a write and an event every hour.
                     let is_stored = new_tokens.refresh.is_some()
                         && tokens.as_ref().is_some_and(|old| old.refresh == new_tokens.refresh);
                     if !is_stored && let Err(error) = self.store(&new_tokens).await {
                         note(format!("the sign-in lasts only until the next start: {error}"));
                     }
+
                     self.access.send_replace(RemoteAccess::with(Some(&new_tokens)));
                     tokens = Some(new_tokens);
                     sleep(RETRY_INTERVAL).await;
@@ -260,6 +286,8 @@ impl RemoteServer {
                     note(reason.clone());
                     self.access.send_replace(RemoteAccess::Failed { reason });
                     sleep(RETRY_INTERVAL).await;
+
+                    // With the old tokens back, the next request triggers another attempt.
                     self.access.send_replace(RemoteAccess::with(tokens.as_ref()));
                 }
             }
@@ -273,21 +301,28 @@ impl RemoteServer {
         challenge: &str,
     ) -> Result<OauthTokens, OauthError> {
         if let Some(tokens) = tokens {
-            let result = tokens.renew().await;
-            if !matches!(result, Err(OauthError::Refused(_))) {
-                return result;
+            match tokens.renew().await {
+                Err(OauthError::Refused(_)) => {
+                    tracing::debug!(agent = %self.agent, "sign-in cannot be renewed");
+                }
+                result => return result,
             }
         }
+
         let sign_in = SignIn::begin(&self.url, challenge).await?;
         self.access.send_replace(RemoteAccess::SigningIn);
+
         let mut remark = String::new();
         loop {
-            let answer = self.node.ask(self.sign_in_question(&sign_in, &remark)).await;
-            let answer = answer.map_err(OauthError::Unavailable)?;
-            let answer =
-                answer.ok_or_else(|| OauthError::Refused("nobody has signed in".to_owned()))?;
-            let answer: Value = serde_json::from_str(&answer).unwrap_or_default();
-            let address = answer.get(SIGN_IN_FIELD).and_then(Value::as_str).unwrap_or_default();
+            let question = self.sign_in_question(&sign_in, &remark);
+            let Some(answer) = self.node.ask(question).await.map_err(OauthError::Unavailable)?
+            else {
+                return Err(OauthError::Refused("nobody has signed in".to_owned()));
+            };
+
+            // A malformed answer gives an empty address, which `finish` refuses.
+            let fields: Value = serde_json::from_str(&answer).unwrap_or_default();
+            let address = fields.get(SIGN_IN_FIELD).and_then(Value::as_str).unwrap_or_default();
             match sign_in.finish(address).await {
                 Ok(tokens) => return Ok(tokens),
                 Err(error) => remark = format!(" The last attempt has failed: {error}."),
@@ -295,6 +330,7 @@ impl RemoteServer {
         }
     }
 
+    /// Creates the question that asks people to sign in. `remark` is appended to its text.
     fn sign_in_question(&self, sign_in: &SignIn, remark: &str) -> HostQuestion {
         let field = json!({
             "type": "string",
@@ -304,6 +340,7 @@ impl RemoteServer {
         let properties = json!({ SIGN_IN_FIELD: field });
         let schema =
             json!({ "type": "object", "properties": properties, "required": [SIGN_IN_FIELD] });
+
         HostQuestion {
             agent: self.agent.clone(),
             text: format!(
@@ -324,6 +361,7 @@ impl RemoteServer {
 }
 
 impl RemoteAccess {
+    /// Returns the state in which requests are sent, with the access token of `tokens` if given.
     fn with(tokens: Option<&OauthTokens>) -> Self {
         Self::Open {
             token: tokens.map(|tokens| tokens.access.clone()),

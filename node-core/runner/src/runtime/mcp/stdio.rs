@@ -1,4 +1,7 @@
 //! Session with an MCP server on the standard streams of its program.
+//!
+//! The requests of all clients share one pair of pipes. The session therefore gives each request an
+//! id of its own, by which `read` routes the response and the progress back to the right client.
 
 use std::{collections::BTreeMap, io, sync::Arc};
 
@@ -17,8 +20,8 @@ use tokio::{
 };
 
 use super::{
-    MAX_MESSAGE_LEN, McpRequest, McpServer, McpTransport, answer_as_client, api_error, failure,
-    starting_error,
+    MAX_MESSAGE_LEN, McpRequest, McpServer, McpTransport, ProgressClient, answer_as_client,
+    api_error, failure, starting_error,
 };
 use crate::{
     call::LocalCallError,
@@ -49,8 +52,8 @@ struct StdioState {
 #[derive(Debug)]
 struct OpenRequest {
     answer: oneshot::Sender<Result<Bytes, LocalCallError>>,
-    /// Progress token of the client, and the channel that carries the notifications to that client.
-    progress: Option<(Box<RawValue>, mpsc::Sender<Vec<u8>>)>,
+    /// `None` if the client has not asked for progress notifications.
+    progress: Option<ProgressClient>,
 }
 
 /// Cancels a request on drop, unless it was answered.
@@ -78,16 +81,17 @@ pub(crate) async fn write(
     Ok(())
 }
 
-/// Opens the session, and reads the output of the server until its end. Lines that are no messages
-/// go to the log.
+/// Opens the session, and reads the output of the server until its end. Lines that are not
+/// messages go to the log.
 pub(crate) async fn read(
     stdout: impl AsyncRead + Unpin,
     server: Arc<McpServer>,
     log: InstanceLog,
     signals: mpsc::Sender<Signal>,
 ) {
-    let McpTransport::Stdio(session, mailbox) = &server.transport else { return };
+    let McpTransport::Stdio { session, mailbox } = &server.transport else { return };
     mailbox.send_line(initialize());
+
     let mut lines = Lines::new(stdout, MAX_MESSAGE_LEN);
     while let Ok(Some(line)) = lines.next().await {
         match json_rpc::parse(&line) {
@@ -104,21 +108,17 @@ pub(crate) async fn read(
             }
             ProgramMessage::Notification { method, params } => match &*method {
                 "notifications/progress" => session.report_progress(&params),
-                "notifications/message" => {
-                    if let Ok(LogMessage { data }) = serde_json::from_slice(&params) {
-                        let text = serde_json::from_str(data.get());
-                        let text = text.unwrap_or_else(|_no_text| data.get().to_owned());
-                        log.write(LogStream::Log, text);
-                    }
-                }
+                "notifications/message" => log_message(&log, &params),
                 method => {
                     let line = json_rpc::finish_notice(json_rpc::begin(method, &params));
                     // There may be no subscriber.
-                    let _unheard = server.notices.send(line.into());
+                    let _ = server.notices.send(line.into());
                 }
             },
             ProgramMessage::Log(text) => {
-                text.lines().for_each(|line| log.write(LogStream::Log, line.to_owned()));
+                for text_line in text.lines() {
+                    log.write(LogStream::Log, text_line.to_owned());
+                }
             }
             ProgramMessage::Answer { id: None, .. } | ProgramMessage::Unreadable { .. } => {
                 let text = String::from_utf8_lossy(&line.bytes);
@@ -126,11 +126,21 @@ pub(crate) async fn read(
             }
             ProgramMessage::NotStarted(error) => {
                 let reason = ExitReason::CannotRun { error: log.masked(error) };
-                let _program_gone = signals.send(Signal::Failed(reason)).await;
+                // Sending fails only if the instance has already ended.
+                let _ = signals.send(Signal::Failed(reason)).await;
                 return;
             }
         }
     }
+}
+
+/// Writes a log notification of the server to the agent's log. Data other than a string is logged
+/// as JSON.
+fn log_message(log: &InstanceLog, params: &[u8]) {
+    let Ok(LogMessage { data }) = serde_json::from_slice(params) else { return };
+
+    let text = serde_json::from_str(data.get()).unwrap_or_else(|_| data.get().to_owned());
+    log.write(LogStream::Log, text);
 }
 
 /// Encodes the request that opens a session. It announces no client capabilities, so that the
@@ -139,6 +149,7 @@ fn initialize() -> Vec<u8> {
     let [revision, ..] = mcp::SESSION_REVISIONS;
     let client = json!({ "name": "covey", "version": env!("CARGO_PKG_VERSION") });
     let params = json!({ "protocolVersion": revision, "capabilities": {}, "clientInfo": client });
+
     let line = json_rpc::begin("initialize", params.to_string().as_bytes());
     json_rpc::finish(line, json_rpc::INITIALIZE)
 }
@@ -148,8 +159,12 @@ impl StdioSession {
     /// `server/discover`, whose response is handled here too.
     fn open(&self, mailbox: &Mailbox, result: Result<Bytes, LocalCallError>) -> Option<Signal> {
         let mut state = self.0.lock();
+        if state.description.is_some() {
+            // The session is already open.
+            return None;
+        }
+
         match (result, state.lifecycle) {
-            _ if state.description.is_some() => None,
             (Ok(description), lifecycle) => {
                 state.description = Some(description);
                 if lifecycle == McpLifecycle::Session {
@@ -190,44 +205,46 @@ impl StdioSession {
         };
         let (params, token) = mcp::for_server(params, lifecycle, id)
             .map_err(|error| NodeApiError::invalid_params(&error.to_string()))?;
+
+        // The request is registered before it is sent, so that its response cannot arrive first.
         let (answer, response_receiver) = oneshot::channel();
-        let progress = token.map(|token| (token, progress));
+        let progress = token.map(|token| ProgressClient { token, lines: progress });
         self.0.lock().requests.insert(id, OpenRequest { answer, progress });
         let _cancellation = Cancellation { session: self, mailbox, id };
+
         let line = json_rpc::finish(json_rpc::begin(method, params.as_bytes()), id);
         if !mailbox.send_line(line) {
             return Err(failure("the server is stopping, or has too many requests"));
         }
+
         match response_receiver.await {
             Ok(result) => result.map_err(api_error),
             Err(_ended) => Err(failure("the server has ended")),
         }
     }
 
+    /// Passes a response to the client of the request `id`, if that client still waits.
     fn answer(&self, id: u64, result: Result<Bytes, LocalCallError>) {
-        let request = self.0.lock().requests.remove(&id);
-        if let Some(request) = request {
-            let _client_gone = request.answer.send(result);
-        }
+        let Some(request) = self.0.lock().requests.remove(&id) else { return };
+        let _ = request.answer.send(result);
     }
 
-    /// Forwards a progress notification to the client of its request. Drops it if the client is too
-    /// slow.
+    /// Forwards a progress notification to the client of its request.
     fn report_progress(&self, params: &[u8]) {
         let Some((id, params)) = mcp::parse_progress(params) else { return };
-        if let Some(OpenRequest { progress: Some((token, client)), .. }) =
-            self.0.lock().requests.get(&id)
+
+        if let Some(request) = self.0.lock().requests.get(&id)
+            && let Some(client) = &request.progress
         {
-            let params = mcp::with_token(params, token);
-            let line = json_rpc::begin("notifications/progress", params.as_bytes());
-            let _lost = client.try_send(json_rpc::finish_notice(line));
+            client.report(params);
         }
     }
 }
 
 impl Drop for Cancellation<'_> {
     fn drop(&mut self) {
-        if self.session.0.lock().requests.remove(&self.id).is_some() {
+        let is_unanswered = self.session.0.lock().requests.remove(&self.id).is_some();
+        if is_unanswered {
             let params = format!(r#"{{"requestId":{}}}"#, self.id);
             let line = json_rpc::begin("notifications/cancelled", params.as_bytes());
             self.mailbox.send_line(json_rpc::finish_notice(line));

@@ -1,5 +1,8 @@
-//! Check that a port belongs to its program. Between the choice of the number and the start of the
-//! server, any user of the computer can listen there, and would get the requests for the agent.
+//! Check that the process that listens at an agent's port belongs to the agent's program.
+//!
+//! Between the choice of the number and the start of the server, any user of the computer could
+//! listen there, and would then get the requests for the agent. The check therefore looks for the
+//! listening socket among the open files of the program's processes.
 
 use std::{fs, io::ErrorKind, time::Duration};
 
@@ -11,6 +14,7 @@ use super::tree::{self, Pid};
 /// Owner of the listener at a port.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum PortOwner {
+    /// No process listens yet, or the lookup has failed.
     Vacant,
     /// The program, or a process that it started.
     Program,
@@ -28,23 +32,30 @@ pub(crate) async fn is_own_listener(port: u16, group: Pid, interval: Duration) -
         let lookup = spawn_blocking(move || owner_of(port, group.as_raw_pid()));
         match lookup.await.unwrap_or(PortOwner::Vacant) {
             PortOwner::Program | PortOwner::Unlisted => return true,
-            // One lookup may miss a process that forks, or closes its socket, at that moment.
+            // A lookup may miss a process that forks or closes its socket at that moment, so the
+            // same foreign socket has to be seen twice in a row.
             owner @ PortOwner::Other(_) if owner == previous => return false,
-            owner @ (PortOwner::Other(_) | PortOwner::Vacant) => previous = owner,
+            owner => previous = owner,
         }
+
         sleep(interval).await;
     }
 }
 
+/// Finds the owner of `port` by ruling out the listeners that the program with `group` holds.
 fn owner_of(port: u16, group: i32) -> PortOwner {
     let mut listeners = match sockets::loopback_listeners(port) {
         Err(error) if error.kind() == ErrorKind::NotFound => return PortOwner::Unlisted,
         Ok(listeners) if !listeners.is_empty() => listeners,
-        Ok(_) | Err(_) => return PortOwner::Vacant,
+        _ => return PortOwner::Vacant,
     };
-    // A node without privileges trusts `root`, as which Docker listens for `docker run -p`.
+
+    // A node without privileges trusts `root`, because Docker listens as `root` for a program that
+    // calls `docker run -p`.
     listeners.retain(|listener| listener.user != 0 || listener.is_of_this_user());
-    // Most programs listen in their first process, which saves reading the table of all processes.
+
+    // Most programs listen in their first process. Trying that process first usually saves reading
+    // the table of all processes.
     remove_held(&mut listeners, group);
     if !listeners.is_empty() {
         let Ok(family) = tree::family(group) else { return PortOwner::Vacant };
@@ -52,7 +63,11 @@ fn owner_of(port: u16, group: i32) -> PortOwner {
             remove_held(&mut listeners, process);
         }
     }
-    listeners.first().map_or(PortOwner::Program, |listener| PortOwner::Other(listener.inode))
+
+    match listeners.first() {
+        Some(foreign) => PortOwner::Other(foreign.inode),
+        None => PortOwner::Program,
+    }
 }
 
 /// Removes the listeners that `process` holds.
@@ -64,6 +79,7 @@ fn remove_held(listeners: &mut Vec<TcpSocketEntry>, process: i32) {
             let user = user_of(process);
             listeners.retain(|listener| !listener.is_of_this_user() && Some(listener.user) != user);
         }
+        // The process may have ended meanwhile.
         Err(_) => {}
     }
 }

@@ -3,6 +3,10 @@
 //! The kernel ties a program to the *thread* that started it, and kills the program when that
 //! thread ends (`prctl(2)`, `PR_SET_PDEATHSIG`). Runtime threads come and go; this thread lives as
 //! long as the host.
+//!
+//! The thread also talks to the *guard*, a helper process that kills programs and containers when
+//! the node dies or their lease ends. The guard reads one line for each change: `+GROUP [UNTIL]`,
+//! `-GROUP` or `@CONTAINER [SOCKET]`.
 
 use std::{
     collections::BTreeMap,
@@ -55,38 +59,35 @@ enum SpawnJob {
 /// Guard process of the node, and the process groups and containers under watch.
 struct GuardWatch {
     program: GuardProgram,
-    /// Guard process and its standard input; `None` until the guard is needed.
-    guard: Option<(process::Child, ChildStdin)>,
+    /// `None` until the guard is needed.
+    guard: Option<RunningGuard>,
     /// End of the lease of each process group, by group id; `None` if unlimited.
     groups: BTreeMap<u32, Option<Duration>>,
     /// Sockets of the engines, by the names of the containers.
     containers: BTreeMap<String, PathBuf>,
 }
 
+/// Guard process, and the pipe to its standard input.
+struct RunningGuard {
+    process: process::Child,
+    input: ChildStdin,
+}
+
 impl Spawner {
+    /// Starts the thread, which runs until the spawner is dropped.
     pub(crate) fn start(guard: GuardProgram) -> io::Result<Self> {
         let (jobs, mut queue) = mpsc::channel(QUEUE_CAPACITY);
         let runtime = Handle::current();
-        let serve = move || {
+
+        thread::Builder::new().name("covey-spawner".to_owned()).spawn(move || {
+            // Tokio's `Command` can start a child only within a runtime.
             let _context = runtime.enter();
-            let mut watch = GuardWatch {
-                program: guard,
-                guard: None,
-                groups: BTreeMap::new(),
-                containers: BTreeMap::new(),
-            };
+            let mut watch = GuardWatch::new(guard);
             while let Some(job) = queue.blocking_recv() {
-                match job {
-                    SpawnJob::Start { command, until, reply } => {
-                        let _instance_gone = reply.send(watch.start(*command, until));
-                    }
-                    SpawnJob::ExtendLease { group, until } => watch.extend_lease(group, until),
-                    SpawnJob::Ended { group } => watch.forget(group),
-                    SpawnJob::Container { name, socket } => watch.guard_container(name, socket),
-                }
+                watch.handle(job);
             }
-        };
-        thread::Builder::new().name("covey-spawner".to_owned()).spawn(serve)?;
+        })?;
+
         Ok(Self(jobs))
     }
 
@@ -97,40 +98,69 @@ impl Spawner {
         until: Option<Duration>,
     ) -> io::Result<Child> {
         let (reply, response) = oneshot::channel();
-        let thread_gone_error = || io::Error::other("the thread that starts programs is gone");
         let job = SpawnJob::Start { command: Box::new(command), until, reply };
-        self.0.send(job).await.map_err(|_gone| thread_gone_error())?;
-        response.await.unwrap_or_else(|_gone| Err(thread_gone_error()))
+
+        self.0.send(job).await.map_err(|_| thread_gone_error())?;
+        response.await.map_err(|_| thread_gone_error())?
     }
 
     /// Extends the lease of a process group.
     pub(crate) async fn extend_lease(&self, group: u32, until: Duration) {
-        let _thread_gone = self.0.send(SpawnJob::ExtendLease { group, until }).await;
+        self.submit(SpawnJob::ExtendLease { group, until }).await;
     }
 
     /// Reports the end of a process group, before the kernel can reuse its id.
     pub(crate) async fn report_end(&self, group: u32) {
-        let _thread_gone = self.0.send(SpawnJob::Ended { group }).await;
+        self.submit(SpawnJob::Ended { group }).await;
     }
 
     /// Registers a container with the guard, which kills the container through the engine's
     /// `socket` if the node dies. With `None`, unregisters a container that has ended.
     pub(crate) async fn guard_container(&self, name: String, socket: Option<PathBuf>) {
-        let _thread_gone = self.0.send(SpawnJob::Container { name, socket }).await;
+        self.submit(SpawnJob::Container { name, socket }).await;
+    }
+
+    /// Queues a job that has no result.
+    async fn submit(&self, job: SpawnJob) {
+        // If the thread is gone, there is no guard left to inform.
+        let _ = self.0.send(job).await;
     }
 }
 
+fn thread_gone_error() -> io::Error {
+    io::Error::other("the thread that starts programs is gone")
+}
+
 impl GuardWatch {
+    fn new(program: GuardProgram) -> Self {
+        Self { program, guard: None, groups: BTreeMap::new(), containers: BTreeMap::new() }
+    }
+
+    fn handle(&mut self, job: SpawnJob) {
+        match job {
+            SpawnJob::Start { command, until, reply } => {
+                // The instance may have stopped waiting for its program.
+                let _ = reply.send(self.start(*command, until));
+            }
+            SpawnJob::ExtendLease { group, until } => self.extend_lease(group, until),
+            SpawnJob::Ended { group } => self.forget(group),
+            SpawnJob::Container { name, socket } => self.guard_container(name, socket),
+        }
+    }
+
+    /// Starts a program, and registers its process group with the guard.
     fn start(&mut self, mut command: Command, until: Option<Duration>) -> io::Result<Child> {
         self.ensure_guard()?;
         if until.is_some_and(|until| until <= clock::uptime()) {
             return Err(io::Error::other("the lease of the agent has expired"));
         }
+
         let child = command.spawn()?;
         if let Some(group) = child.id() {
             self.groups.insert(group, until);
             self.write_line(&guard_line(group, until))?;
         }
+
         Ok(child)
     }
 
@@ -168,46 +198,64 @@ impl GuardWatch {
         if self.guard.is_some() {
             return Ok(());
         }
-        let mut guard = self.program.watch()?;
-        let mut input = guard.stdin.take().ok_or(io::ErrorKind::BrokenPipe)?;
-        let groups = self.groups.iter().map(|(group, until)| guard_line(*group, *until));
-        let containers =
-            self.containers.iter().map(|(name, socket)| container_line(name, Some(socket)));
-        let lines: String = groups.chain(containers).collect();
+
+        let mut process = self.program.watch()?;
+        let mut input = process.stdin.take().ok_or(io::ErrorKind::BrokenPipe)?;
+
+        let mut lines = String::new();
+        for (group, until) in &self.groups {
+            lines.push_str(&guard_line(*group, *until));
+        }
+        for (name, socket) in &self.containers {
+            lines.push_str(&container_line(name, Some(socket)));
+        }
         input.write_all(lines.as_bytes())?;
-        self.guard = Some((guard, input));
+
+        self.guard = Some(RunningGuard { process, input });
         Ok(())
     }
 
     /// Writes a line to the guard; a killed guard is replaced and receives the full state.
     fn write_line(&mut self, line: &str) -> io::Result<()> {
-        if let Some((_, input)) = &mut self.guard
-            && input.write_all(line.as_bytes()).is_ok()
+        if let Some(guard) = &mut self.guard
+            && guard.input.write_all(line.as_bytes()).is_ok()
         {
             return Ok(());
         }
-        if let Some((mut guard, _)) = self.guard.take() {
-            let _status = guard.wait();
+
+        if let Some(mut dead_guard) = self.guard.take() {
+            tracing::warn!("the guard of programs has ended; starting a new one");
+            // The wait only reaps the process.
+            let _ = dead_guard.process.wait();
         }
+
+        // The full state already includes the change that `line` reports.
         self.ensure_guard()
     }
 }
 
 /// Formats the line that registers a process group with the guard.
 fn guard_line(group: u32, until: Option<Duration>) -> String {
-    until.map_or_else(|| format!("+{group}\n"), |end| format!("+{group} {}\n", end.as_millis()))
+    match until {
+        Some(end) => format!("+{group} {}\n", end.as_millis()),
+        None => format!("+{group}\n"),
+    }
 }
 
 /// Formats the line that registers a container with the guard, or reports its end.
 fn container_line(name: &str, socket: Option<&Path>) -> String {
-    socket.map_or_else(|| format!("@{name}\n"), |path| format!("@{name} {}\n", path.display()))
+    match socket {
+        Some(path) => format!("@{name} {}\n", path.display()),
+        None => format!("@{name}\n"),
+    }
 }
 
 impl Drop for GuardWatch {
     fn drop(&mut self) {
-        if let Some((mut guard, input)) = self.guard.take() {
+        if let Some(RunningGuard { mut process, input }) = self.guard.take() {
+            // At the end of its input, the guard kills what is still registered, and exits.
             drop(input);
-            let _status = guard.wait();
+            let _ = process.wait();
         }
     }
 }

@@ -1,9 +1,12 @@
-//! Processes of a program on Unix: its process group, and those that it has started outside.
+//! Processes of a program on Unix: its process group, and its descendants in other groups.
 //!
 //! Servers such as PostgreSQL place each of their processes in a separate group, which a signal to
 //! the group of the program does not reach. Such processes are found through their parents. A
-//! daemon has lost its parent; on Linux, it is found by a mark that the guard sets on the program
-//! and that all descendants inherit.
+//! daemon has lost its parent; on Linux, it is found by a mark that the process guard sets on the
+//! program and that all descendants inherit. Together, these processes are the program's *family*.
+//!
+//! In this module, *stopped* means paused by `SIGSTOP`. Errors of signals are ignored, because a
+//! process may end at any moment.
 
 mod group;
 
@@ -17,7 +20,7 @@ use std::{
 
 use parking_lot::Mutex;
 pub(crate) use rustix::process::Pid;
-use rustix::process::{Signal, kill_process, kill_process_group};
+use rustix::process::{Signal, kill_process};
 use tokio::task;
 
 pub(crate) use self::group::{
@@ -48,13 +51,29 @@ struct ProcessEntry {
     program: Option<i32>,
 }
 
-/// Cache of the system's process table, with the time at which the last read began.
+/// Fields 3 to 5 of `/proc/PID/stat`.
+#[cfg(target_os = "linux")]
+pub(crate) struct ProcessStat<'a> {
+    /// One letter, such as `R` for running.
+    state: &'a str,
+    parent: i32,
+    pub(crate) group: i32,
+}
+
+/// Cache of the system's process table.
 ///
 /// All programs of a stopping node end at the same time, and reading the table takes two file reads
 /// per process of the machine. Without the cache, a thousand programs would take half a minute of
 /// CPU time.
 #[derive(Debug)]
-struct ProcessTable(Mutex<Option<(Instant, Arc<[ProcessEntry]>)>>);
+struct ProcessTable(Mutex<Option<CachedTable>>);
+
+#[derive(Debug)]
+struct CachedTable {
+    /// Time at which the read of the table began.
+    read_start: Instant,
+    entries: Arc<[ProcessEntry]>,
+}
 
 /// Timeout for all processes to pause. A process that is writing to a busy disk may need some
 /// hundred milliseconds.
@@ -66,11 +85,12 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(1);
 /// Stops the processes that a stopped `group` has started in other groups. Returns once they and
 /// the group are paused.
 pub(crate) async fn stop_others(group: Pid) -> io::Result<StoppedProcesses> {
-    let stop = move || {
+    let stopping = task::spawn_blocking(move || -> io::Result<StoppedProcesses> {
         let mut processes = StoppedProcesses::default();
-        processes.add_all(group).map(|()| processes)
-    };
-    task::spawn_blocking(stop).await.map_err(io::Error::other)?
+        processes.add_all(group)?;
+        Ok(processes)
+    });
+    stopping.await.map_err(io::Error::other)?
 }
 
 /// Stopped process group with its descendants; all continue on drop.
@@ -86,7 +106,7 @@ pub(crate) struct StoppedFamily {
 impl StoppedFamily {
     /// Stops `group` alone; [`Self::stop_others`] stops the rest.
     pub(crate) fn new(group: Pid) -> Self {
-        let _gone_already = kill_process_group(group, Signal::STOP);
+        signal_group(group, GroupSignal::Pause);
         Self { group, others: StoppedProcesses::default() }
     }
 
@@ -96,6 +116,7 @@ impl StoppedFamily {
         while !is_stopped(self.group.as_raw_pid()) && Instant::now() < deadline {
             tokio::time::sleep(CHECK_INTERVAL).await;
         }
+
         self.others = stop_others(self.group).await?;
         Ok(())
     }
@@ -104,52 +125,62 @@ impl StoppedFamily {
 impl Drop for StoppedFamily {
     fn drop(&mut self) {
         drop(std::mem::take(&mut self.others));
-        let _gone_already = kill_process_group(self.group, Signal::CONT);
+        signal_group(self.group, GroupSignal::Resume);
     }
 }
 
 /// Kills a process group, and all processes that it has started in other groups.
 pub(crate) async fn kill(group: Pid) {
-    let kill = move || {
+    let killing = task::spawn_blocking(move || {
         let mut processes = StoppedProcesses::default();
         // Pause the group first, so that it cannot fork while its descendants are collected.
-        let _gone_already = kill_process_group(group, Signal::STOP);
+        signal_group(group, GroupSignal::Pause);
         if let Err(error) = processes.add_all(group) {
             tracing::debug!(%group, %error, "killing processes that have not all been suspended");
         }
-        let _gone_already = kill_process_group(group, Signal::KILL);
+
+        signal_group(group, GroupSignal::Kill);
         processes.signal(Signal::KILL);
-    };
-    let _runtime_ends = task::spawn_blocking(kill).await;
+    });
+
+    // The task is cancelled only when the runtime shuts down.
+    let _ = killing.await;
 }
 
-/// Waits until all processes of a program have ended, after its leader has.
+/// Waits until the remaining processes of a program have ended. Its leader must have ended before.
 ///
-/// Those in other groups get `SIGTERM` only once `group` is empty, because a server ends its workers
-/// in its own order.
+/// Processes in other groups get `SIGTERM` only once `group` is empty, because a server ends its
+/// workers in its own order.
 pub(crate) async fn end_others(group: Pid) {
     /// Interval of the checks, each of which reads the table of all processes.
     const INTERVAL: Duration = Duration::from_millis(100);
 
     let leader = group.as_raw_pid();
-    let survivors = move || {
-        let mut family = family(leader).unwrap_or_default();
-        family.retain(|id, _| *id != leader && !is_dead(*id));
-        family
-    };
-
     let mut is_signalled = false;
     loop {
-        let rest = task::spawn_blocking(survivors).await.unwrap_or_default();
-        if rest.is_empty() {
+        let survivors =
+            task::spawn_blocking(move || survivors_of(leader)).await.unwrap_or_default();
+        if survivors.is_empty() {
             return;
         }
-        if !is_signalled && rest.values().all(|process_group| *process_group != leader) {
-            rest.into_keys().for_each(|id| signal(id, Signal::TERM));
+
+        let is_group_empty = survivors.values().all(|process_group| *process_group != leader);
+        if is_group_empty && !is_signalled {
+            for id in survivors.into_keys() {
+                signal(id, Signal::TERM);
+            }
             is_signalled = true;
         }
+
         tokio::time::sleep(INTERVAL).await;
     }
+}
+
+/// Returns the processes of the [`family`] of `leader` that are still alive, without the leader.
+fn survivors_of(leader: i32) -> BTreeMap<i32, i32> {
+    let mut survivors = family(leader).unwrap_or_default();
+    survivors.retain(|id, _| *id != leader && !is_dead(*id));
+    survivors
 }
 
 /// Continues the processes below `folder` that were paused for a snapshot when the node was killed.
@@ -158,6 +189,7 @@ pub(crate) async fn end_others(group: Pid) {
 pub(crate) fn resume_below(folder: &std::path::Path) {
     // The folder does not exist until the first agent with a data folder has run.
     let Ok(folder) = folder.canonicalize() else { return };
+
     for process in processes().unwrap_or_default() {
         let cwd = std::fs::read_link(format!("/proc/{}/cwd", process.id));
         if cwd.is_ok_and(|cwd| cwd.starts_with(&folder)) {
@@ -167,19 +199,22 @@ pub(crate) fn resume_below(folder: &std::path::Path) {
 }
 
 impl StoppedProcesses {
-    /// Stops the descendants of a stopped group, until no further one appears.
+    /// Stops the descendants of a stopped group. A descendant may fork before its signal arrives,
+    /// so the search is repeated until it finds no new process and all processes are paused.
     fn add_all(&mut self, group: Pid) -> io::Result<()> {
         let group = group.as_raw_pid();
         let start = Instant::now();
+
         loop {
             let family = family(group)?;
             let mut is_complete = family.keys().all(|id| is_stopped(*id));
-            for (id, _) in family.iter().filter(|(_, process_group)| **process_group != group) {
-                if self.0.insert(*id) {
-                    signal(*id, Signal::STOP);
+            for (&id, &process_group) in &family {
+                if process_group != group && self.0.insert(id) {
+                    signal(id, Signal::STOP);
                     is_complete = false;
                 }
             }
+
             if is_complete {
                 return Ok(());
             }
@@ -187,12 +222,15 @@ impl StoppedProcesses {
                 let text = "a process of the program was not suspended";
                 return Err(io::Error::new(io::ErrorKind::TimedOut, text));
             }
+
             thread::sleep(CHECK_INTERVAL);
         }
     }
 
     fn signal(&self, kind: Signal) {
-        self.0.iter().for_each(|id| signal(*id, kind));
+        for id in &self.0 {
+            signal(*id, kind);
+        }
     }
 }
 
@@ -200,14 +238,15 @@ impl ProcessTable {
     /// Returns a table whose reading began at `time` or later.
     fn since(&self, time: Instant) -> io::Result<Arc<[ProcessEntry]>> {
         let mut cache = self.0.lock();
-        if let Some((read_start, table)) = &*cache
-            && *read_start >= time
+        if let Some(cached) = &*cache
+            && cached.read_start >= time
         {
-            return Ok(Arc::clone(table));
+            return Ok(Arc::clone(&cached.entries));
         }
+
         let read_start = Instant::now();
         let table: Arc<[ProcessEntry]> = processes()?.into();
-        *cache = Some((read_start, Arc::clone(&table)));
+        *cache = Some(CachedTable { read_start, entries: Arc::clone(&table) });
         Ok(table)
     }
 }
@@ -220,15 +259,18 @@ impl Drop for StoppedProcesses {
 
 fn signal(process: i32, signal: Signal) {
     if let Some(process) = Pid::from_raw(process) {
-        let _gone_already = kill_process(process, signal);
+        let _ = kill_process(process, signal);
     }
 }
 
 /// Returns the processes of `group`.
 #[cfg(target_os = "linux")]
 pub(crate) fn members(group: i32) -> io::Result<Vec<i32>> {
-    let entries = processes()?.into_iter();
-    Ok(entries.filter(|process| process.group == group).map(|process| process.id).collect())
+    Ok(processes()?
+        .into_iter()
+        .filter(|process| process.group == group)
+        .map(|process| process.id)
+        .collect())
 }
 
 /// Returns the processes of `group`, their descendants and their daemons, as a map from process id
@@ -237,9 +279,13 @@ pub(crate) fn family(group: i32) -> io::Result<BTreeMap<i32, i32>> {
     static TABLE: ProcessTable = ProcessTable(Mutex::new(None));
 
     let table = TABLE.since(Instant::now())?;
-    let members =
-        table.iter().filter(|process| process.group == group || process.program == Some(group));
-    let mut family: BTreeMap<i32, i32> = members.map(|member| (member.id, member.group)).collect();
+    let mut family: BTreeMap<i32, i32> = table
+        .iter()
+        .filter(|process| process.group == group || process.program == Some(group))
+        .map(|process| (process.id, process.group))
+        .collect();
+
+    // A child may precede its parent in the table, so children are added until a pass finds none.
     loop {
         let previous_len = family.len();
         for process in &*table {
@@ -247,6 +293,7 @@ pub(crate) fn family(group: i32) -> io::Result<BTreeMap<i32, i32>> {
                 family.insert(process.id, process.group);
             }
         }
+
         if family.len() == previous_len {
             return Ok(family);
         }
@@ -256,47 +303,67 @@ pub(crate) fn family(group: i32) -> io::Result<BTreeMap<i32, i32>> {
 /// Returns all processes of the system.
 #[cfg(target_os = "linux")]
 fn processes() -> io::Result<Vec<ProcessEntry>> {
-    let entry = |file: std::fs::DirEntry| {
-        let id = file.file_name().to_str()?.parse().ok()?;
-        // A process may have ended meanwhile.
-        let stat = std::fs::read_to_string(file.path().join("stat")).ok()?;
-        let (_, parent, group) = state_in_stat(&stat)?;
-        Some(ProcessEntry { id, parent, group, program: program_of(id) })
-    };
-    Ok(std::fs::read_dir("/proc")?.flatten().filter_map(entry).collect())
+    Ok(std::fs::read_dir("/proc")?.flatten().filter_map(|file| read_process(&file)).collect())
+}
+
+/// Reads an entry of `/proc`; `None` if it is not a process, or the process has ended meanwhile.
+#[cfg(target_os = "linux")]
+fn read_process(file: &std::fs::DirEntry) -> Option<ProcessEntry> {
+    let id = file.file_name().to_str()?.parse().ok()?;
+    let stat = std::fs::read_to_string(file.path().join("stat")).ok()?;
+    let ProcessStat { parent, group, .. } = state_in_stat(&stat)?;
+    Some(ProcessEntry { id, parent, group, program: program_of(id) })
 }
 
 /// Returns all processes of the system. Only Linux has the mark.
 #[cfg(target_os = "macos")]
 fn processes() -> io::Result<Vec<ProcessEntry>> {
-    let entry = |(id, parent, group)| ProcessEntry { id, parent, group, program: None };
-    Ok(list()?.map(entry).collect())
+    Ok(list()?
+        .map(|(id, parent, group)| ProcessEntry { id, parent, group, program: None })
+        .collect())
 }
 
 /// Returns the process id of the program whose mark `process` inherited.
 #[cfg(target_os = "linux")]
 fn program_of(process: i32) -> Option<i32> {
-    read_mark(process)?.checked_sub(mark_of(std::process::id(), 0))?.try_into().ok()
+    // A mark has the node's process id in its upper half. For a mark of another node, the
+    // difference is therefore negative or too large.
+    let mark = read_mark(process)?;
+    let program = mark.checked_sub(mark_of(std::process::id(), 0))?;
+    program.try_into().ok()
 }
 
 /// Returns `true` if no thread of a process runs.
 #[cfg(target_os = "linux")]
 fn is_stopped(process: i32) -> bool {
-    let threads = std::fs::read_dir(format!("/proc/{process}/task")).into_iter().flatten();
-    let mut stats = threads
-        .flatten()
-        .filter_map(|thread| std::fs::read_to_string(thread.path().join("stat")).ok());
-    // Stopped, stopped by a debugger, or dead.
-    stats.all(|stat| state_in_stat(&stat).is_none_or(|(state, ..)| "TtZX".contains(state)))
+    /// States of a thread that does not run: stopped, stopped by a debugger, zombie and dead.
+    const HALTED_STATES: &str = "TtZX";
+
+    // A process or thread that cannot be read has ended.
+    let Ok(threads) = std::fs::read_dir(format!("/proc/{process}/task")) else { return true };
+    for thread in threads.flatten() {
+        if let Ok(text) = std::fs::read_to_string(thread.path().join("stat"))
+            && let Some(stat) = state_in_stat(&text)
+            && !HALTED_STATES.contains(stat.state)
+        {
+            return false;
+        }
+    }
+
+    true
 }
 
-/// Parses the state, parent id and group id of a process, which are fields 3 to 5 of
-/// `/proc/PID/stat`. Field 2 is a name in parentheses that may contain any character.
+/// Parses the text of `/proc/PID/stat`.
 #[cfg(target_os = "linux")]
-pub(crate) fn state_in_stat(stat: &str) -> Option<(&str, i32, i32)> {
-    let (_, fields) = stat.rsplit_once(')')?;
-    let mut fields = fields.split_whitespace();
-    Some((fields.next()?, fields.next()?.parse().ok()?, fields.next()?.parse().ok()?))
+pub(crate) fn state_in_stat(stat: &str) -> Option<ProcessStat<'_>> {
+    // Field 2 is a name in parentheses that may contain any character, even a parenthesis.
+    let (_, after_name) = stat.rsplit_once(')')?;
+
+    let mut fields = after_name.split_whitespace();
+    let state = fields.next()?;
+    let parent = fields.next()?.parse().ok()?;
+    let group = fields.next()?.parse().ok()?;
+    Some(ProcessStat { state, parent, group })
 }
 
 #[cfg(all(test, target_os = "linux"))]
@@ -306,6 +373,8 @@ mod tests {
         os::unix::process::CommandExt as _,
         process::{Command, Stdio},
     };
+
+    use rustix::process::kill_process_group;
 
     use super::*;
 

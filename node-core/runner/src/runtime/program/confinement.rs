@@ -1,4 +1,9 @@
 //! Choice of the paths that a confined program may use.
+//!
+//! *Confinement* restricts a program to the system's software, its own folders, and the paths that
+//! its specification states. This module lists those paths, and the process guard has the kernel
+//! (Landlock) enforce the list. The node's own folder, `home`, stays closed except for its public
+//! part and the folders of the run.
 
 use std::{
     env, fs,
@@ -67,12 +72,18 @@ pub(super) async fn confine(
                      Landlock";
         return Err(ProgramStartError::CannotRun(error.to_owned()));
     }
-    for name in ["HOME", "TMPDIR"].into_iter().filter(|name| !program.env.contains_key(*name)) {
-        command.env(name, &paths.scratch);
+
+    for name in ["HOME", "TMPDIR"] {
+        if !program.env.contains_key(name) {
+            command.env(name, &paths.scratch);
+        }
     }
+
     let executable = prepared.program.clone();
-    let work = task::spawn_blocking(move || plan(&confinement, &paths, &executable));
-    work.await.map_err(io::Error::other)??.pass_to(command.as_std_mut());
+    let sandbox = task::spawn_blocking(move || plan(&confinement, &paths, &executable))
+        .await
+        .map_err(io::Error::other)??;
+    sandbox.pass_to(command.as_std_mut());
     Ok(())
 }
 
@@ -86,42 +97,67 @@ fn plan(
     let public_folder = HostConfig::public_folder(&home);
     folder::create_private(&public_folder)?;
     folder::create_private(&paths.scratch)?;
-    let command_line = env::current_exe().ok().map(|node| node.with_file_name("covey"));
-    let system_paths = SYSTEM_PATHS.map(PathBuf::from).into_iter().chain(command_line);
+
     let mut read = vec![public_folder];
-    for path in system_paths.filter_map(|path| path.canonicalize().ok()) {
-        add_without(&mut read, path, &home)?;
-    }
+    read.extend(system_paths(&home)?);
     for path in &confinement.read {
         read.push(stated_path(path, &home)?);
     }
+
+    check_no_devices(&paths.own)?;
     let mut write: Vec<PathBuf> =
         DEVICES.iter().filter_map(|device| Path::new(device).canonicalize().ok()).collect();
-    for path in paths.own.iter().filter(|path| path.is_dir()) {
-        if let Some(device) = find_device(path)? {
-            let error = format!("a confined program cannot get the device {}", device.display());
-            return Err(ProgramStartError::CannotRun(error));
-        }
-    }
     for path in paths.own.iter().chain([&paths.scratch]) {
         write.push(path.canonicalize()?);
     }
     for path in confinement.write.iter().chain(&paths.stated_folder) {
         write.push(stated_path(path, &home)?);
     }
+
     let executable = executable.canonicalize()?;
-    if !read.iter().chain(&write).any(|path| executable.starts_with(path)) {
+    let is_readable = read.iter().chain(&write).any(|path| executable.starts_with(path));
+    if !is_readable {
         let path = executable.display();
         let error = format!("a confined program may not read {path}: allow reading its folder");
         return Err(ProgramStartError::CannotRun(error));
     }
+
     Ok(Sandbox { read, write })
+}
+
+/// Returns the `SYSTEM_PATHS` that exist here and the `covey` command, leaving out `home`.
+fn system_paths(home: &Path) -> io::Result<Vec<PathBuf>> {
+    let mut candidates = Vec::from(SYSTEM_PATHS.map(PathBuf::from));
+    if let Ok(node) = env::current_exe() {
+        candidates.push(node.with_file_name("covey"));
+    }
+
+    let mut paths = Vec::new();
+    for candidate in candidates {
+        if let Ok(path) = candidate.canonicalize() {
+            add_without(&mut paths, path, home)?;
+        }
+    }
+    Ok(paths)
+}
+
+/// Refuses the start if one of the folders among `paths` contains a device file.
+fn check_no_devices(paths: &[PathBuf]) -> Result<(), ProgramStartError> {
+    for path in paths {
+        if path.is_dir()
+            && let Some(device) = find_device(path)?
+        {
+            let error = format!("a confined program cannot get the device {}", device.display());
+            return Err(ProgramStartError::CannotRun(error));
+        }
+    }
+    Ok(())
 }
 
 /// Returns a device file below `root` that the user of the node could reach.
 ///
-/// A container may have left one in a data folder, such as that of the disk. The engine keeps the
-/// container from opening it, but Landlock admits every file of an allowed folder.
+/// A container may have left a device file in a data folder, for example for the disk. The engine
+/// keeps the container from opening it, but Landlock admits every file of an allowed folder.
 fn find_device(root: &Path) -> io::Result<Option<PathBuf>> {
     let mut folders = vec![root.to_owned()];
     while let Some(folder) = folders.pop() {
@@ -130,6 +166,7 @@ fn find_device(root: &Path) -> io::Result<Option<PathBuf>> {
             Err(error) if error.kind() == ErrorKind::NotFound || is_closed(&folder) => continue,
             Err(error) => return Err(error),
         };
+
         for entry in entries {
             let entry = entry?;
             let kind = entry.file_type()?;
@@ -141,6 +178,7 @@ fn find_device(root: &Path) -> io::Result<Option<PathBuf>> {
             }
         }
     }
+
     Ok(None)
 }
 
@@ -151,17 +189,22 @@ fn is_closed(folder: &Path) -> bool {
     is_foreign && access(folder, Access::EXEC_OK) == Err(Errno::ACCESS)
 }
 
-/// Adds `path` to `paths`; if `path` contains `home`, adds everything around `home` instead. Landlock
-/// has no rule that denies a folder inside an allowed folder.
+/// Adds `path` to `paths`; if `path` contains `home`, adds everything around `home` instead.
+/// Landlock has no rule that denies a folder inside an allowed folder.
 fn add_without(paths: &mut Vec<PathBuf>, path: PathBuf, home: &Path) -> io::Result<()> {
     if !home.starts_with(&path) {
         paths.push(path);
-    } else if path != home {
-        for entry in fs::read_dir(&path)? {
-            let entry = entry?;
-            if !entry.file_type()?.is_symlink() {
-                add_without(paths, entry.path(), home)?;
-            }
+        return Ok(());
+    }
+    if path == home {
+        return Ok(());
+    }
+
+    for entry in fs::read_dir(&path)? {
+        let entry = entry?;
+        // A link could lead into `home`.
+        if !entry.file_type()?.is_symlink() {
+            add_without(paths, entry.path(), home)?;
         }
     }
     Ok(())
@@ -180,6 +223,7 @@ fn stated_path(text: &str, home: &Path) -> Result<PathBuf, ProgramStartError> {
         }
         Ok(path) => return Ok(path),
     };
+
     Err(ProgramStartError::CannotRun(format!("a confined program cannot get {text}: {problem}")))
 }
 

@@ -1,4 +1,6 @@
 //! Environment variables that programs get from their node.
+//!
+//! A program starts with an empty environment, to which only the variables named here are copied.
 
 use std::{fs, sync::LazyLock};
 
@@ -21,15 +23,20 @@ const PROXY_SUFFIX: &str = "_proxy";
 /// Returns `USER`, `LOGNAME` and `SHELL` of the account with the id `user`, from a `table` in the
 /// format of `passwd(5)`.
 fn account_variables(table: &str, user: u32) -> Vec<(&'static str, String)> {
-    let variables = |line: &str| {
-        let [name, _, id, _, _, _, shell] = *line.split(':').collect::<Vec<_>>() else {
-            return None;
-        };
-        let values = [("USER", name), ("LOGNAME", name), ("SHELL", shell)];
-        (id.parse() == Ok(user))
-            .then(|| values.map(|(name, value)| (name, value.to_owned())).into())
-    };
-    table.lines().find_map(variables).unwrap_or_default()
+    for line in table.lines() {
+        let fields: Vec<&str> = line.split(':').collect();
+        let &[name, _, id, _, _, _, shell] = fields.as_slice() else { continue };
+
+        if id.parse() == Ok(user) {
+            return vec![
+                ("USER", name.to_owned()),
+                ("LOGNAME", name.to_owned()),
+                ("SHELL", shell.to_owned()),
+            ];
+        }
+    }
+
+    Vec::new()
 }
 
 /// Returns `true` if programs inherit the environment variable `name`. `docs/agents.md` lists these

@@ -1,5 +1,8 @@
-//! Command of a person beside the program of an agent, with the same folder, variables and
-//! confinement.
+//! Commands that a person runs beside the program of an agent, with `covey exec`.
+//!
+//! A command gets the same folder, variables and confinement as the program, but a process group of
+//! its own. Its input and output pass through a pseudoterminal if the person asks for a terminal,
+//! and through pipes otherwise.
 
 use std::{io, path::Path, process::Stdio, sync::Arc};
 
@@ -46,11 +49,14 @@ pub(crate) struct ExecProcess {
     /// Process groups that are paused for the snapshots of the instance.
     groups: Arc<Mutex<Vec<Pid>>>,
     readers: Vec<OutputReader>,
+    /// Task that passes on the input; it ends when this value is dropped.
     _writer: Task,
+    /// Access token of the command; `None` once the command was killed.
     token: Option<ProgramToken>,
 }
 
 impl ExecProcess {
+    /// Starts the command, and connects it to `input` and `output`.
     pub(crate) async fn start(
         programs: &RuntimeResources,
         context: RunContext<'_>,
@@ -62,6 +68,7 @@ impl ExecProcess {
         let (command, token) = command(programs, context, request, terminal.as_ref()).await?;
         let mut child = programs.spawner()?.spawn(command, None).await?;
         let group = group_of(&child)?;
+
         let (writer, readers) = match terminal {
             Some(terminal) => {
                 let (writer, reader) = terminal.connect(input, output.clone());
@@ -69,8 +76,10 @@ impl ExecProcess {
             }
             None => connect_pipes(&mut child, input, output)?,
         };
+
         let groups = Arc::clone(&context.instance.execs.groups);
         groups.lock().push(group);
+
         let end = watch_end(group);
         Ok(Self { child, group, end, groups, readers, _writer: writer, token: Some(token) })
     }
@@ -80,28 +89,34 @@ impl ExecProcess {
         ended(&mut self.child, self.end.as_ref()).await;
     }
 
-    /// Ends all processes of the command: by `SIGHUP`, on which a shell saves its history, and after
-    /// a second by `SIGKILL`. Returns the exit status.
+    /// Ends all processes of the command: by `SIGHUP`, on which a shell saves its history, and
+    /// after a second by `SIGKILL`. Returns the exit status.
     pub(crate) async fn kill(&mut self, programs: &RuntimeResources) -> Option<u8> {
         tree::signal_group(self.group, GroupSignal::HangUp);
-        let _late = time::timeout(TERM_GRACE, self.ended()).await;
-        // The guard of a terminal leads no process group during its first moments.
-        let _ended_already = self.child.start_kill();
+        // Whether or not the command ends in time, all its processes are killed next.
+        let _ = time::timeout(TERM_GRACE, self.ended()).await;
+
+        // The first process is also killed directly, because with a terminal it leads no process
+        // group during its first moments. It may have ended already.
+        let _ = self.child.start_kill();
         tree::kill(self.group).await;
+
         self.token = None;
         let own_group = self.group;
         self.groups.lock().retain(|group| *group != own_group);
         if let Ok(spawner) = programs.spawner() {
             spawner.report_end(own_group.as_raw_pid().unsigned_abs()).await;
         }
-        self.child.wait().await.ok().map(|status| exit_of(status).status())
+
+        let status = self.child.wait().await.ok()?;
+        Some(exit_of(status).status())
     }
 
     /// Waits until the remaining output has been passed on.
     pub(crate) async fn drain(&mut self) {
         for reader in &mut self.readers {
             // On Linux, the regular end of a terminal is an error.
-            let _ended = reader.await;
+            let _ = reader.await;
         }
     }
 }
@@ -117,10 +132,14 @@ async fn command(
     let Runtime::Program(agent) = &spec.runtime else {
         return Err(io::Error::other("the agent has no program").into());
     };
+
+    // The agent's folder is in use. Passing it as an existing folder makes `prepare` only look up
+    // the executable, and leave the files alone.
     let folder = WorkingFolder::of(programs, context).path.display().to_string();
     let mut program = Program { command: request.words_or_shell(), ..agent.clone() };
     let in_folder = Program { folder: Some(folder), ..program.clone() };
     let prepared = prepare(&in_folder, Path::new("")).await?;
+
     let setup = ProcessSetup { has_terminal: terminal.is_some(), ..ProcessSetup::default() };
     let mut command = isolated(programs, &prepared, setup);
     let mut variables = ports::variables(instance.ports());
@@ -132,6 +151,7 @@ async fn command(
     if let Some(terminal) = terminal {
         terminal.attach(&mut command, &mut program)?;
     }
+
     let token = grant_rights(programs, context, &program, &prepared, &mut command).await?;
     Ok((command, token))
 }
@@ -142,13 +162,21 @@ fn connect_pipes(
     mut input: mpsc::Receiver<ExecInput>,
     output: &mpsc::Sender<ExecOutput>,
 ) -> io::Result<(Task, Vec<OutputReader>)> {
-    let pipes = child.stdin.take().zip(child.stdout.take()).zip(child.stderr.take());
-    let ((mut stdin, stdout), stderr) =
-        pipes.ok_or_else(|| io::Error::other("the command has no pipes"))?;
-    let write = async move { while copy_input(&mut input, &mut stdin).await.is_some() {} };
+    let (Some(mut stdin), Some(stdout), Some(stderr)) =
+        (child.stdin.take(), child.stdout.take(), child.stderr.take())
+    else {
+        return Err(io::Error::other("the command has no pipes"));
+    };
+
     let readers = vec![
         Task::spawn(copy_output(stdout, JobStream::Stdout, output.clone())),
         Task::spawn(copy_output(stderr, JobStream::Stderr, output.clone())),
     ];
-    Ok((Task::spawn(write), readers))
+    let writer = Task::spawn(async move {
+        // `copy_input` returns at each change of the terminal's size, which means nothing to a
+        // pipe.
+        while copy_input(&mut input, &mut stdin).await.is_some() {}
+    });
+
+    Ok((writer, readers))
 }

@@ -1,10 +1,13 @@
 //! Working folder of an instance, and lookup of its program.
+//!
+//! Each instance gets the folder `WORK_DIR/NAME/EPOCH`. The agent's files come either inside its
+//! specification, or as a *stored tree* from the content store. The program is looked up and
+//! checked before the start, so that a failure can name its cause and the remedy.
 
 use std::{
     ffi::OsStr,
     fs::{self, OpenOptions},
     io::{self, Write as _},
-    iter,
     path::{Path, PathBuf},
     time::{Duration, SystemTime},
 };
@@ -22,7 +25,7 @@ use crate::{
     runtime::lifecycle::ProgramStartError,
 };
 
-/// Step of the coarsest file times.
+/// Resolution of modification times on the coarsest file systems.
 const TIME_RESOLUTION: Duration = Duration::from_secs(2);
 
 /// Prepared working folder and program of an instance.
@@ -66,26 +69,30 @@ pub(crate) fn prepare(
         remove(folder)?;
     }
     create_private(folder)?;
+
     // The folder is empty and private from here on, so no file in it can be a link.
     let folder = dunce::canonicalize(folder)?;
     let program_path = relative_program(command).unwrap_or(command);
     for file in files {
         write(&folder, file, file.executable || file.path == program_path)?;
     }
+
     let stored_path = folder.join(program_path);
-    // Excludes an absolute path, and a path that leads through a symbolic link in the stored tree.
-    let is_inside = || {
-        stored_path.starts_with(&folder)
-            && dunce::canonicalize(&stored_path).is_ok_and(|real_path| real_path == stored_path)
-    };
-    let is_stored = has_tree && is_inside() && stored_path.is_file();
+    let is_stored = has_tree && is_inside(&stored_path, &folder) && stored_path.is_file();
     #[cfg(unix)]
     if is_stored {
         fs::set_permissions(&stored_path, std::os::unix::fs::PermissionsExt::from_mode(0o700))?;
     }
+
     let is_agent_file = is_stored || files.iter().any(|file| file.path == program_path);
-    let program = find(&folder, command, is_agent_file.then_some(program_path), search_path)?;
+    let agent_file = if is_agent_file { Some(program_path) } else { None };
+    let program = find(&folder, command, agent_file, search_path)?;
     Ok(PreparedProgram { folder, program })
+}
+
+/// Returns `true` if `path` exists below `folder`, and does not lead through a symbolic link.
+fn is_inside(path: &Path, folder: &Path) -> bool {
+    path.starts_with(folder) && dunce::canonicalize(path).is_ok_and(|real_path| real_path == path)
 }
 
 /// Locates the program of an instance that works in an existing `folder` of the node.
@@ -98,6 +105,7 @@ pub(crate) fn prepare_existing(
         let error = format!("there is no folder {} on this computer", folder.display());
         return Err(ProgramStartError::CannotRun(error));
     }
+
     let program = find(folder, command, None, search_path)?;
     Ok(PreparedProgram { folder: folder.to_owned(), program })
 }
@@ -111,9 +119,11 @@ pub(crate) fn scratch_of(folder: &Path) -> PathBuf {
 pub(crate) fn remove(folder: &Path) -> io::Result<()> {
     covey_os::folder::remove(&scratch_of(folder))?;
     covey_os::folder::remove(folder)?;
-    let _missing = fs::remove_file(start_record_of(folder));
+
+    // The start record may be missing, and the agent's folder may hold other instances.
+    let _ = fs::remove_file(start_record_of(folder));
     if let Some(parent) = folder.parent() {
-        let _not_empty = fs::remove_dir(parent);
+        let _ = fs::remove_dir(parent);
     }
     Ok(())
 }
@@ -121,19 +131,21 @@ pub(crate) fn remove(folder: &Path) -> io::Result<()> {
 /// Removes instance folders that a killed node left behind, and sets aside what their programs
 /// wrote. Other files stay.
 pub(crate) fn sweep(work_dir: &Path, leftovers: &Leftovers) {
-    let children = |folder: &Path| fs::read_dir(folder).into_iter().flatten().flatten();
-    for agent in children(work_dir) {
-        let parse_name = |name: &OsStr| Name::new(&name.to_str()?.replacen('+', "/", 1)).ok();
-        let Some(name) = parse_name(&agent.file_name()) else { continue };
+    let Ok(agents) = fs::read_dir(work_dir) else { return };
+
+    for agent in agents.flatten() {
+        let Some(name) = agent_of(&agent.file_name()) else { continue };
+        let Ok(instances) = fs::read_dir(agent.path()) else { continue };
         let origin = LeftoverOrigin::Agent(name);
-        for instance in children(&agent.path()) {
+
+        for instance in instances.flatten() {
             let path = instance.path();
+            if !is_instance_folder(&path) {
+                continue;
+            }
+
             let folder = path.with_extension("");
-            let parse_epoch = |name: &OsStr| name.to_str()?.parse::<u64>().ok();
-            if path.file_stem().and_then(parse_epoch).is_some()
-                && (path.extension().is_none() || path == scratch_of(&path))
-                && let Err(error) =
-                    leftovers.set_aside(&folder, &origin).and_then(|_| remove(&folder))
+            if let Err(error) = leftovers.set_aside(&folder, &origin).and_then(|_| remove(&folder))
             {
                 tracing::debug!(
                     path = %path.display(),
@@ -145,6 +157,20 @@ pub(crate) fn sweep(work_dir: &Path, leftovers: &Leftovers) {
     }
 }
 
+/// Returns the agent that a folder in the work directory is named after; see [`folder_of`].
+fn agent_of(folder_name: &OsStr) -> Option<Name> {
+    let name = folder_name.to_str()?.replacen('+', "/", 1);
+    Name::new(&name).ok()
+}
+
+/// Returns `true` if `path` is named like the working folder or the scratch folder of an instance.
+fn is_instance_folder(path: &Path) -> bool {
+    let Some(stem) = path.file_stem().and_then(OsStr::to_str) else { return false };
+    let is_epoch = stem.parse::<u64>().is_ok();
+    is_epoch && (path.extension().is_none() || scratch_of(path) == path)
+}
+
+/// Writes a file of the specification into `folder`, accessible only to this user.
 #[cfg_attr(windows, expect(unused_variables, reason = "the extension marks a program"))]
 fn write(folder: &Path, file: &SpecFile, executable: bool) -> io::Result<()> {
     let path = folder.join(&file.path);
@@ -154,15 +180,19 @@ fn write(folder: &Path, file: &SpecFile, executable: bool) -> io::Result<()> {
             format!("{path:?} leaves the folder"),
         ));
     }
+
     if let Some(parent) = path.parent() {
         create_private(parent)?;
     }
+
     let mut options = OpenOptions::new();
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, if executable { 0o700 } else { 0o600 });
     let mut target = options.write(true).create_new(true).open(&path)?;
     target.write_all(&file.contents)?;
-    // With an earlier time, even a change in the first moment of the program is noticed.
+
+    // The file is backdated, so that even a change in the program's first moment gives it a
+    // different modification time.
     target.set_modified(SystemTime::now() - TIME_RESOLUTION)
 }
 
@@ -177,14 +207,25 @@ pub(crate) fn find(
     if let Some(agent_file) = agent_file {
         return check_executable(folder.join(agent_file), agent_file);
     }
+
     if command.contains(std::path::is_separator) {
         let path = format::candidates(folder, command).into_iter().find(|path| path.is_file());
         return check_executable(path.unwrap_or_else(|| folder.join(command)), command);
     }
+
+    let path = search(command, search_path)?;
+    let name = path.display().to_string();
+    check_executable(path, &name)
+}
+
+/// Returns the first executable file for `command` in the search path. If no match is executable,
+/// returns the first match, so that the caller can report what is wrong with it.
+fn search(command: &str, search_path: Option<&OsStr>) -> Result<PathBuf, ProgramStartError> {
     let mut folders: Vec<PathBuf> = std::env::split_paths(search_path.unwrap_or_default())
         .filter(|folder| folder.is_absolute())
         .collect();
     folders.dedup();
+
     let mut candidates = folders
         .iter()
         .flat_map(|folder| format::candidates(folder, command))
@@ -195,11 +236,11 @@ pub(crate) fn find(
             search_path: folders.iter().map(|folder| folder.display().to_string()).collect(),
         }));
     };
-    let executable_path =
-        iter::once(first.clone()).chain(candidates).find(|path| may_execute(path));
-    let path = executable_path.unwrap_or(first);
-    let name = path.display().to_string();
-    check_executable(path, &name)
+
+    if may_execute(&first) {
+        return Ok(first);
+    }
+    Ok(candidates.find(|path| may_execute(path)).unwrap_or(first))
 }
 
 /// Returns `path` if the system can execute it; `name` appears in the error.
@@ -215,6 +256,7 @@ fn check_executable(path: PathBuf, name: &str) -> Result<PathBuf, ProgramStartEr
         )),
         Ok(_) => format::refusal(&path, name),
     };
+
     match problem {
         None => Ok(path),
         Some(problem) => Err(ProgramStartError::CannotRun(format!("{name}: {problem}"))),

@@ -29,34 +29,44 @@ pub(crate) fn refusal(path: &Path, name: &str) -> Option<String> {
     // An unreadable file is accepted: it may be an execute-only binary, and cannot be a working
     // script.
     let head = head(path).ok()?;
-    if let Some(line) = head.strip_prefix(b"#!") {
-        let line = line.split(|byte| *byte == b'\n').next().unwrap_or_default();
-        if line.ends_with(b"\r") {
-            return Some(format!(
-                "its first line ends with a carriage return (\\r), as lines do on Windows (CRLF): \
-                 convert the file, as with `dos2unix {name}`"
-            ));
-        }
-        let line = String::from_utf8_lossy(line);
-        let interpreter = line.split_ascii_whitespace().next().unwrap_or_default();
-        let is_missing = !Path::new(interpreter).exists();
-        return is_missing.then(|| {
-            format!("its first line names the interpreter {interpreter:?}, which is missing here")
-        });
+
+    if let Some(script) = head.strip_prefix(b"#!") {
+        return script_refusal(script, name);
     }
     if is_native(&head) || is_registered(path, &head) {
         return None;
     }
-    let os = std::env::consts::OS;
-    let arch = std::env::consts::ARCH;
-    Some(if head.contains(&0) {
-        format!("it is no program for {os} on {arch}")
-    } else {
-        format!(
-            "the system cannot execute it: name its interpreter, as in `python3 {name}`, or begin \
-             it with a line such as `#!/usr/bin/env python3`"
-        )
-    })
+
+    // A zero byte tells a binary file from a script that lacks its `#!` line.
+    if head.contains(&0) {
+        let os = std::env::consts::OS;
+        let arch = std::env::consts::ARCH;
+        return Some(format!("it is no program for {os} on {arch}"));
+    }
+
+    Some(format!(
+        "the system cannot execute it: name its interpreter, as in `python3 {name}`, or begin it \
+         with a line such as `#!/usr/bin/env python3`"
+    ))
+}
+
+/// Returns why the interpreter of a script cannot be started. `script` begins after the `#!`.
+fn script_refusal(script: &[u8], name: &str) -> Option<String> {
+    let first_line = script.split(|byte| *byte == b'\n').next().unwrap_or_default();
+    if first_line.ends_with(b"\r") {
+        return Some(format!(
+            "its first line ends with a carriage return (\\r), as lines do on Windows (CRLF): \
+             convert the file, as with `dos2unix {name}`"
+        ));
+    }
+
+    let text = String::from_utf8_lossy(first_line);
+    let interpreter = text.split_ascii_whitespace().next().unwrap_or_default();
+    if Path::new(interpreter).exists() {
+        return None;
+    }
+
+    Some(format!("its first line names the interpreter {interpreter:?}, which is missing here"))
 }
 
 fn head(path: &Path) -> io::Result<Vec<u8>> {
@@ -69,17 +79,26 @@ fn head(path: &Path) -> io::Result<Vec<u8>> {
 /// (`elf(5)`), or for its 32-bit variant, which 64-bit kernels also run.
 #[cfg(target_os = "linux")]
 fn is_native(file: &[u8]) -> bool {
-    /// ELF machine codes of Intel 80386 and of 32-bit ARM.
-    const MACHINES_32_BIT: [[u8; 2]; 2] = [[3, 0], [40, 0]];
+    const CLASS_32_BIT: u8 = 1;
+    const INTEL_80386: [u8; 2] = [3, 0];
+    const ARM_32_BIT: [u8; 2] = [40, 0];
 
-    let class_and_machine =
-        |head: &[u8]| Some((*head.get(4)?, <[u8; 2]>::try_from(head.get(18..20)?).ok()?));
+    if !file.starts_with(b"\x7fELF") {
+        return false;
+    }
+
     let own_head = head(Path::new("/proc/self/exe")).unwrap_or_default();
-    let machine_32_bit =
-        if cfg!(target_arch = "x86_64") { MACHINES_32_BIT[0] } else { MACHINES_32_BIT[1] };
-    file.starts_with(b"\x7fELF")
-        && (class_and_machine(file) == class_and_machine(&own_head)
-            || class_and_machine(file) == Some((1, machine_32_bit)))
+    let machine_32_bit = if cfg!(target_arch = "x86_64") { INTEL_80386 } else { ARM_32_BIT };
+    let target = class_and_machine(file);
+    target == class_and_machine(&own_head) || target == Some((CLASS_32_BIT, machine_32_bit))
+}
+
+/// Returns the fields `EI_CLASS` and `e_machine` of an ELF header.
+#[cfg(target_os = "linux")]
+fn class_and_machine(head: &[u8]) -> Option<(u8, [u8; 2])> {
+    let class = *head.get(4)?;
+    let machine = <[u8; 2]>::try_from(head.get(18..20)?).ok()?;
+    Some((class, machine))
 }
 
 /// Returns `true` for Mach-O files, of 64 bits or of several architectures.
@@ -90,31 +109,52 @@ fn is_native(file: &[u8]) -> bool {
 
 /// Returns `true` if an interpreter is registered for a file (`binfmt_misc`), as for emulators.
 fn is_registered(path: &Path, head: &[u8]) -> bool {
-    let formats = std::fs::read_dir("/proc/sys/fs/binfmt_misc").into_iter().flatten().flatten();
-    let mut formats = formats.filter_map(|format| std::fs::read_to_string(format.path()).ok());
-    formats.any(|format| matches_format(&format, path, head))
+    let Ok(entries) = std::fs::read_dir("/proc/sys/fs/binfmt_misc") else { return false };
+
+    entries
+        .flatten()
+        .filter_map(|entry| std::fs::read_to_string(entry.path()).ok())
+        .any(|format| matches_format(&format, path, head))
 }
 
 /// Returns `true` if a file matches `format`, which is the text of an entry in `binfmt_misc`.
 fn matches_format(format: &str, path: &Path, head: &[u8]) -> bool {
-    let field = |name: &str| format.lines().find_map(|line| line.strip_prefix(name));
-    let bytes = |name: &str| -> Option<Vec<u8>> {
-        let digits = field(name)?.as_bytes().chunks(2).map(str::from_utf8);
-        digits.map(|pair| u8::from_str_radix(pair.ok()?, 16).ok()).collect()
-    };
     if !format.starts_with("enabled") {
         return false;
     }
-    if let Some(extension) = field("extension .") {
+
+    // An entry matches either by the extension, or by masked bytes at an offset.
+    if let Some(extension) = field(format, "extension .") {
         return path.extension().is_some_and(|actual| actual == extension);
     }
-    let (Some(offset), Some(magic)) = (field("offset "), bytes("magic ")) else { return false };
-    let mask = bytes("mask ").unwrap_or_else(|| vec![0xff; magic.len()]);
+
+    let Some(offset) = field(format, "offset ") else { return false };
+    let Some(magic) = hex_field(format, "magic ") else { return false };
+    let mask = hex_field(format, "mask ").unwrap_or_else(|| vec![0xff; magic.len()]);
+
     let file_bytes =
-        offset.parse().ok().and_then(|offset: usize| head.get(offset..)).unwrap_or_default();
-    let byte_matches =
-        |((file_bytes, magic), mask): ((&u8, &u8), &u8)| file_bytes & mask == magic & mask;
-    file_bytes.len() >= magic.len() && file_bytes.iter().zip(&magic).zip(&mask).all(byte_matches)
+        offset.parse().ok().and_then(|start: usize| head.get(start..)).unwrap_or_default();
+    if file_bytes.len() < magic.len() {
+        return false;
+    }
+
+    let differing_bits = file_bytes.iter().zip(&magic).map(|(actual, expected)| actual ^ expected);
+    differing_bits.zip(&mask).all(|(bits, mask)| bits & mask == 0)
+}
+
+/// Returns the rest of the line of `format` that starts with `prefix`.
+fn field<'a>(format: &'a str, prefix: &str) -> Option<&'a str> {
+    format.lines().find_map(|line| line.strip_prefix(prefix))
+}
+
+/// Decodes a [`field`] that consists of hexadecimal digits.
+fn hex_field(format: &str, prefix: &str) -> Option<Vec<u8>> {
+    let mut bytes = Vec::new();
+    for pair in field(format, prefix)?.as_bytes().chunks(2) {
+        let digits = str::from_utf8(pair).ok()?;
+        bytes.push(u8::from_str_radix(digits, 16).ok()?);
+    }
+    Some(bytes)
 }
 
 #[cfg(test)]

@@ -1,4 +1,8 @@
-//! Programs of jobs: one run in a separate process group, with the output in a spool.
+//! Programs of jobs.
+//!
+//! A *job* is a single run of a command, at low priority and in a process group of its own. Unlike
+//! an agent, it has no mailbox and no ports. Its output goes to a *spool* on disk, with the values
+//! of secrets masked.
 
 use std::{
     ffi::OsStr,
@@ -46,11 +50,13 @@ const OUTPUT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Process group of a job, killed on drop.
 #[derive(Debug)]
-struct JobGroup(Pid);
+struct JobGroup {
+    id: Pid,
+}
 
 impl Drop for JobGroup {
     fn drop(&mut self) {
-        tree::signal_group(self.0, GroupSignal::Kill);
+        tree::signal_group(self.id, GroupSignal::Kill);
     }
 }
 
@@ -65,8 +71,8 @@ impl From<ProgramStartError> for JobError {
 }
 
 /// Runs a program until its end. Once `stop` completes, the process group gets `SIGTERM`. A second
-/// later, the group and the processes that it started in other groups get `SIGKILL`. A program above
-/// its memory limit gets `SIGKILL` at once.
+/// later, the group and the processes that it started in other groups get `SIGKILL`. A program
+/// above its memory limit gets `SIGKILL` at once.
 pub(crate) async fn run(
     programs: &RuntimeResources,
     job: JobProgram,
@@ -79,12 +85,13 @@ pub(crate) async fn run(
     let stdout_mask = StreamMask::sealing(&mask, |line| (job.seal_secret)(&job.identity, line))?;
 
     let prepared_program = prepare(&job.program, Path::new("")).await?;
-    let input = job
-        .stdin
-        .as_ref()
-        .map_or_else(|| Ok(Stdio::null()), |path| File::open(path).map(Into::into));
+    let input = match &job.stdin {
+        Some(path) => File::open(path).map(Stdio::from),
+        None => Ok(Stdio::null()),
+    };
     let extra_arguments = split_arguments(&job.arguments)?;
     let token = programs.tokens.issue(ProgramIdentity::Job(Arc::clone(&job.identity)))?;
+
     let setup =
         ProcessSetup { has_low_priority: true, has_terminal: false, cpu_percent: job.cpu_percent };
     let mut command = isolated(programs, &prepared_program, setup);
@@ -96,6 +103,7 @@ pub(crate) async fn run(
         .envs(secrets.iter().map(|(name, value)| (name.variable(), value.reveal())))
         .env(HostConfig::TOKEN_VARIABLE, token.reveal())
         .stdin(input?);
+
     let paths = RunPaths {
         home: programs.home.clone(),
         scratch: job.scratch,
@@ -104,49 +112,57 @@ pub(crate) async fn run(
         stated_folder: None,
     };
     confine(&mut command, &job.program, &prepared_program, paths).await?;
+
     let mut child = programs.spawner()?.spawn(command, None).await?;
-    let group = JobGroup(group_of(&child)?);
-    let group_id = group.0.as_raw_pid().unsigned_abs();
-    let metered_job = job.name.map(|name| programs.job_meter.watch(group.0.as_raw_pid(), name));
-    let missing = || io::Error::other("the program has no output");
-    let (stdout, stderr) = child.stdout.take().zip(child.stderr.take()).ok_or_else(missing)?;
+    let group = JobGroup { id: group_of(&child)? };
+    let raw_group_id = group.id.as_raw_pid();
+    let metered_job = job.name.map(|name| programs.job_meter.watch(raw_group_id, name));
+
+    let (Some(stdout), Some(stderr)) = (child.stdout.take(), child.stderr.take()) else {
+        return Err(io::Error::other("the program has no output").into());
+    };
+    let stderr_mask = StreamMask::new(&mask);
     let readers = [
         Task::spawn(copy_to_spool(stdout, JobStream::Stdout, stdout_mask, spool.clone())),
-        Task::spawn(copy_to_spool(
-            stderr,
-            JobStream::Stderr,
-            StreamMask::new(&mask),
-            spool.clone(),
-        )),
+        Task::spawn(copy_to_spool(stderr, JobStream::Stderr, stderr_mask, spool.clone())),
     ];
-    let limit_exit = wait_for_end(programs, &mut child, group.0, job.memory_mib, stop).await;
+
+    let limit_exit = wait_for_end(programs, &mut child, group.id, job.memory_mib, stop).await;
+
+    // Revoke the token, read the final CPU time, and kill the rest of the group. This comes before
+    // the process is reaped, because its id may be reused afterwards.
     drop(token);
     drop(metered_job);
     drop(group);
-    programs.spawner()?.report_end(group_id).await;
+    programs.spawner()?.report_end(raw_group_id.unsigned_abs()).await;
     let status = child.wait().await?;
+
     for mut reader in readers {
         match time::timeout(OUTPUT_TIMEOUT, &mut reader).await {
             Ok(result) => result.map_err(io::Error::other)??,
             Err(_) => reader.abort(),
         }
     }
+
     Ok(limit_exit.unwrap_or_else(|| exit_of(status)))
 }
 
 /// Splits arguments, each of which ends with a zero byte. On Windows, they must be UTF-8.
 fn split_arguments(bytes: &[u8]) -> Result<Vec<&OsStr>, JobError> {
     let words = bytes.split_inclusive(|byte| *byte == 0).filter_map(|word| word.strip_suffix(&[0]));
+
     #[cfg(unix)]
-    let words = words.map(<OsStr as std::os::unix::ffi::OsStrExt>::from_bytes).map(Some);
+    let arguments = words.map(<OsStr as std::os::unix::ffi::OsStrExt>::from_bytes).map(Some);
     #[cfg(windows)]
-    let words = words.map(|word| str::from_utf8(word).ok().map(OsStr::new));
-    let words: Option<Vec<&OsStr>> = words.collect();
-    words.ok_or_else(|| JobError::CannotRun("an argument is not Unicode".to_owned()))
+    let arguments = words.map(|word| str::from_utf8(word).ok().map(OsStr::new));
+
+    arguments
+        .collect::<Option<Vec<&OsStr>>>()
+        .ok_or_else(|| JobError::CannotRun("an argument is not Unicode".to_owned()))
 }
 
-/// Waits until the program has ended, and ends it after `stop` or above its memory limit. Returns
-/// the exit of a program that has exceeded the limit.
+/// Waits until the program has ended, and kills it once `stop` completes or it exceeds its memory
+/// limit. Returns an exit only in the last case; otherwise the status of the process applies.
 async fn wait_for_end(
     programs: &RuntimeResources,
     child: &mut Child,
@@ -160,6 +176,7 @@ async fn wait_for_end(
         programs.wait_for_memory_excess(group.as_raw_pid(), limit_mib).await;
         JobExit::OverMemory(limit_mib)
     };
+
     let exit = tokio::select! {
         // The process tree is not killed in this case, because reading the process table takes
         // longer than a short job.
@@ -167,10 +184,12 @@ async fn wait_for_end(
         exit = memory_excess => Some(exit),
         () = stop => {
             tree::signal_group(group, GroupSignal::Terminate);
-            let _late = time::timeout(TERM_GRACE, ended(child, end.as_ref())).await;
+            // A program that does not end in time is killed below.
+            let _ = time::timeout(TERM_GRACE, ended(child, end.as_ref())).await;
             None
         }
     };
+
     tree::kill(group).await;
     exit
 }
@@ -194,12 +213,14 @@ async fn copy_to_spool(
     let mut bytes = Vec::<u8>::with_capacity(READ_SIZE);
     loop {
         bytes.clear();
-        let length = pipe.read_buf(&mut bytes).await?;
-        // A replacement is longer than its secret, and the length of a frame is limited.
-        for frame in mask.apply(&bytes, length == 0).chunks(READ_SIZE) {
+        let is_end = pipe.read_buf(&mut bytes).await? == 0;
+
+        // Masking can make the output longer than a frame may be, so it is split again.
+        for frame in mask.apply(&bytes, is_end).chunks(READ_SIZE) {
             spool.append(stream, frame).await?;
         }
-        if length == 0 {
+
+        if is_end {
             return Ok(());
         }
     }

@@ -1,4 +1,8 @@
 //! Concurrent handling of a program's requests to its node.
+//!
+//! A program may write JSON-RPC requests to its standard output, for example to call another agent.
+//! Each request runs in a task of its own, so that a slow request does not hold up the reading of
+//! that output. The response returns through the program's mailbox.
 
 use std::sync::Arc;
 
@@ -33,6 +37,7 @@ impl NodeRequests {
     pub(crate) fn serve(&mut self, id: String, method: String, params: Bytes) {
         // Removes finished tasks, so that `len` counts only the requests in progress.
         while self.tasks.try_join_next().is_some() {}
+
         let mailbox = self.mailbox.clone();
         if self.tasks.len() >= NodeApiError::MAX_CONCURRENT {
             mailbox.send_line(json_rpc::answer(&id, Err(NodeApiError::busy())));
@@ -43,6 +48,7 @@ impl NodeRequests {
         let agent_api = Arc::clone(&self.agent_api);
         // A request belongs to a known call only if the agent handles one call at a time.
         let trace = if instance.limits.concurrency == 1 { mailbox.trace() } else { None };
+
         self.tasks.spawn(async move {
             let result = agent_api.request(instance.identity(), &method, params, trace).await;
             mailbox.send_line(json_rpc::answer(&id, result));

@@ -1,4 +1,8 @@
-//! The three pipes of a program, each served by a separate task.
+//! Standard input and output of a program that speaks JSON-RPC.
+//!
+//! `write` feeds the program the lines of its mailbox. `read` passes each line of the output to the
+//! mailbox, the node or the log. They run as separate tasks, so that a full pipe in one direction
+//! does not block the other.
 
 use std::sync::Arc;
 
@@ -38,8 +42,11 @@ pub(crate) async fn write(
     mut lines: mpsc::Receiver<InputLine>,
 ) -> std::io::Result<()> {
     stdin.write_all(&initialize_line).await?;
+
     if (&mut ready).await.is_ok() {
         while let Some(InputLine { bytes: mut batch, slot }) = lines.recv().await {
+            // Lines that are already waiting share one write. Their mailbox slots stay taken until
+            // that write has completed.
             let mut slots = vec![slot];
             while batch.len() < WRITE_SIZE
                 && let Ok(line) = lines.try_recv()
@@ -47,14 +54,16 @@ pub(crate) async fn write(
                 batch.extend(line.bytes);
                 slots.push(line.slot);
             }
+
             stdin.write_all(&batch).await?;
             drop(slots);
         }
     }
+
     stdin.write_all(&json_rpc::shutdown()).await
 }
 
-/// Reads the output of a program until its end. Lines that are no messages go to the log.
+/// Reads the output of a program until its end. Lines that are not messages go to the log.
 pub(crate) async fn read(
     stdout: impl AsyncRead + Unpin,
     mut node_requests: NodeRequests,
@@ -65,54 +74,52 @@ pub(crate) async fn read(
     let mailbox = node_requests.mailbox.clone();
     let max_line_len = if instance.handoff.is_some() { MAX_STATE_LINE_LEN } else { MAX_LINE_LEN };
     let mut lines = Lines::new(stdout, max_line_len);
+
     let mut is_ready = false;
     while let Ok(Some(line)) = lines.next().await {
         if line.bytes.trim_ascii().is_empty() {
             continue;
         }
-        let signal = match json_rpc::parse(&line) {
+
+        match json_rpc::parse(&line) {
             // A response without an id must belong to `initialize`, because no other request has
             // been sent yet.
             ProgramMessage::Answer { id: None | Some(json_rpc::INITIALIZE), .. } if !is_ready => {
                 is_ready = true;
-                Signal::Ready
-            }
-            ProgramMessage::Answer { id: Some(id), result } => {
-                mailbox.answer(id, result);
-                continue;
-            }
-            ProgramMessage::Answer { id: None, result } => {
-                if !mailbox.answer_without_id(result) {
-                    let text = String::from_utf8_lossy(&line.bytes);
-                    let text = format!("an answer belongs to no call: {text}");
-                    log.write(LogStream::Host, text);
+                if signals.send(Signal::Ready).await.is_err() {
+                    return;
                 }
-                continue;
+            }
+            ProgramMessage::Answer { id: Some(id), result } => mailbox.answer(id, result),
+            ProgramMessage::Answer { id: None, result } => {
+                let has_call = mailbox.answer_without_id(result);
+                if !has_call {
+                    let text = String::from_utf8_lossy(&line.bytes);
+                    log.write(LogStream::Host, format!("an answer belongs to no call: {text}"));
+                }
             }
             ProgramMessage::Log(text) => {
-                text.lines().for_each(|line| log.write(LogStream::Log, line.to_owned()));
-                continue;
+                for text_line in text.lines() {
+                    log.write(LogStream::Log, text_line.to_owned());
+                }
             }
             ProgramMessage::Request { id, method, params } => {
                 node_requests.serve(id, method, params);
-                continue;
             }
             ProgramMessage::Unreadable { id, reason } => {
-                let reason = format!("the request cannot be read: {reason}");
-                mailbox
-                    .send_line(json_rpc::answer(&id, Err(NodeApiError::invalid_params(&reason))));
-                continue;
+                let message = format!("the request cannot be read: {reason}");
+                let error = NodeApiError::invalid_params(&message);
+                mailbox.send_line(json_rpc::answer(&id, Err(error)));
             }
             // Unknown notifications are ignored, because they may belong to a later version of the
             // protocol.
-            ProgramMessage::Notification { .. } => continue,
+            ProgramMessage::Notification { .. } => {}
             ProgramMessage::NotStarted(error) => {
-                Signal::Failed(ExitReason::CannotRun { error: log.masked(error) })
+                let reason = ExitReason::CannotRun { error: log.masked(error) };
+                // Sending fails only if the instance has already ended.
+                let _ = signals.send(Signal::Failed(reason)).await;
+                return;
             }
-        };
-        let is_over = matches!(signal, Signal::Failed(_));
-        if signals.send(signal).await.is_err() || is_over {
-            return;
         }
     }
 }

@@ -1,4 +1,8 @@
 //! Supervision of one program from its start to its end.
+//!
+//! `run_to_end` fetches the agent's files, starts the process, and connects its pipes and ports to
+//! tasks. It then waits until the program exits, fails or is ordered to stop, and finally removes
+//! all that is left of it (H1). Jobs and `covey exec` reuse the functions that build the command.
 
 use std::{
     env,
@@ -66,10 +70,12 @@ struct RunningProgram {
     supervisor: Supervisor,
     /// Tasks that write to the program and check its ports.
     tasks: Vec<Task>,
+    /// Tasks that read the standard output and the standard error.
     readers: [Task; 2],
     /// Standard input of a program that accepts no messages. It is kept open, because many programs
     /// exit when their input ends.
     _input: Option<ChildStdin>,
+    /// Access token of the program, which is revoked on drop.
     _token: ProgramToken,
 }
 
@@ -86,51 +92,36 @@ pub(crate) async fn run_to_end(
         return (ProgramStartError::Io(error).into(), context.mailbox.fail_pending_calls());
     }
 
+    // Fetching can take long, so an order to terminate interrupts it.
     let fetch_result = tokio::select! {
         biased;
-        fetch_result = fetch_files(programs, context, &folder) => fetch_result.map_err(ExitReason::from),
+        result = fetch_files(programs, context, &folder) => result.map_err(ExitReason::from),
         order = orders.recv() => Err(ended_by(order)),
     };
     let started_program = match fetch_result {
         Ok(()) => start(programs, context, mcp_server, &folder).await.map_err(ExitReason::from),
         Err(reason) => Err(reason),
     };
+
     let reason = match started_program {
         Ok(mut running) => {
             context.log.write(LogStream::Host, format!("started as process {}", running.group));
             let end = ended(&mut running.child, running.end.as_ref());
             let verdict = running.supervisor.follow(context, orders, &mut on_started, end).await;
-            let known_reason = match verdict {
-                Verdict::Ended if keeps_files(context.spec) => {
-                    tokio::select! {
-                        _late = time::timeout(context.spec.stop_grace(), running.terminate()) => {}
-                        _reason = wait_for_kill_order(orders) => {}
-                    }
-                    None
-                }
-                Verdict::Ended => None,
-                Verdict::Kill(reason) => Some(reason),
-                Verdict::Stop(grace, reason) => {
-                    let kill_reason = tokio::select! {
-                        biased;
-                        in_time = running.stop(context, grace) => {
-                            (!in_time).then(|| ExitReason::stop_timeout(grace))
-                        }
-                        kill_reason = wait_for_kill_order(orders) => Some(kill_reason),
-                    };
-                    Some(stop_reason(reason, kill_reason, context.log))
-                }
-            };
+            let known_reason = running.carry_out(verdict, context, orders).await;
+
             let has_started = running.supervisor.has_started();
             let reason = running.clean_up(programs, context, known_reason).await;
             if has_started { reason } else { classify_early_exit(reason, context.log) }
         }
         Err(reason) => reason,
     };
+
     let was_handling = context.mailbox.fail_pending_calls();
     if let Err(error) = folder.clear(programs, context).await {
         tracing::warn!(agent = %context.spec.name, %error, "cannot remove the agent folder");
     }
+
     context.log.write(LogStream::Host, format!("ended: {reason}"));
     (reason, was_handling)
 }
@@ -144,68 +135,94 @@ async fn fetch_files(
     let Runtime::Program(Program { tree: Some(tree), .. }) = &context.spec.runtime else {
         return Ok(());
     };
-    let result = programs.agent_api.files(*tree, folder.sent.clone()).await;
-    result.map_err(ProgramStartError::CannotRun)
+
+    programs.agent_api.files(*tree, folder.sent.clone()).await.map_err(ProgramStartError::CannotRun)
 }
 
+/// Gathers the program's secrets, folder and ports, and starts its process.
 async fn start(
     programs: &RuntimeResources,
     context: RunContext<'_>,
     mcp_server: Option<&Arc<McpServer>>,
     folder: &WorkingFolder,
 ) -> Result<RunningProgram, ProgramStartError> {
-    let missing = |what: &str| io::Error::other(format!("the program has no {what}"));
     let Runtime::Program(program) = &context.spec.runtime else {
         return Err(missing("command").into());
     };
+
+    // From here on, the log masks the values of the secrets.
     let secrets = programs.secrets(&context.spec.secrets).await?;
     let log = context.log.masking(&secrets);
     let context = RunContext { log: &log, secrets: &secrets, ..context };
+
     check_cpu_limit(context.spec.limits.cpu_percent)?;
-    let prepared_program = folder.enter(prepare(program, &folder.sent).await?, &log).await?;
+    let sent_program = prepare(program, &folder.sent).await?;
+    let prepared_program = folder.enter(sent_program, &log).await?;
     let assigned_ports = ports::assign(&context.spec.ports).await?;
+
     let lease_end = programs.lease_end(context.instance);
     let mut command = command(programs, context, program, &assigned_ports, &prepared_program);
     let token = grant_rights(programs, context, program, &prepared_program, &mut command).await?;
-    let mut child = programs.spawner()?.spawn(command, lease_end).await?;
+    let child = programs.spawner()?.spawn(command, lease_end).await?;
     let group = group_of(&child)?;
     register_group(programs, context, group).await?;
+
+    // An MCP server may also be reached over HTTP, and then does not use the pipes.
+    let stdio_server = if program.stdio == ProgramStdio::Mcp { mcp_server } else { None };
+    connect(programs, context, stdio_server, assigned_ports, token, child, group)
+}
+
+/// Spawns the tasks that serve the pipes of a started program and watch its ports.
+fn connect(
+    programs: &RuntimeResources,
+    context: RunContext<'_>,
+    stdio_server: Option<&Arc<McpServer>>,
+    assigned_ports: Vec<AssignedPort>,
+    token: ProgramToken,
+    mut child: Child,
+    group: Pid,
+) -> Result<RunningProgram, ProgramStartError> {
     let stdout = child.stdout.take().ok_or_else(|| missing("output"))?;
     let stderr = child.stderr.take().ok_or_else(|| missing("error output"))?;
+    let mut input = child.stdin.take();
+
     let (signal_sender, signals) = mpsc::channel(SIGNAL_CAPACITY);
     let (ready, ready_receiver) = oneshot::channel();
-    let log_stderr = output::log(stderr, LogStream::Stderr, context.log.clone());
+    let ports = assigned_ports.clone();
+    let log = context.log.clone();
+
     let mut tasks = Vec::new();
-    let mut input = child.stdin.take();
-    let reader = match input.take_if(|_| context.spec.reads_input()) {
-        Some(stdin) => {
-            let lines = context.mailbox.take_lines().ok_or_else(|| missing("mailbox"))?;
-            let (ports, signals) = (assigned_ports.clone(), signal_sender.clone());
-            tasks.push(Task::spawn(watch_if_own(ports, group, signals, ports::watch)));
-            if let (ProgramStdio::Mcp, Some(server)) = (program.stdio, mcp_server) {
-                tasks.push(Task::spawn(async move {
-                    let _program_gone = mcp::write(stdin, lines).await;
-                }));
-                let log = context.log.clone();
-                Task::spawn(mcp::read(stdout, Arc::clone(server), log, signal_sender))
-            } else {
-                let initialize_line = initialize(programs, context);
-                tasks.push(Task::spawn(async move {
-                    let _program_gone =
-                        pipes::write(stdin, initialize_line, ready_receiver, lines).await;
-                }));
-                let node_requests = NodeRequests::new(&programs.agent_api, context);
-                Task::spawn(pipes::read(stdout, node_requests, context.log.clone(), signal_sender))
-            }
+    let reader = if context.spec.reads_input()
+        && let Some(stdin) = input.take()
+    {
+        // This program has started once it answers `initialize`, which its reader signals.
+        let lines = context.mailbox.take_lines().ok_or_else(|| missing("mailbox"))?;
+        tasks.push(Task::spawn(watch_if_own(ports, group, signal_sender.clone(), ports::watch)));
+
+        // A write fails when the program has ended, which the supervisor notices by itself.
+        if let Some(server) = stdio_server {
+            tasks.push(Task::spawn(async move {
+                let _ = mcp::write(stdin, lines).await;
+            }));
+            Task::spawn(mcp::read(stdout, Arc::clone(server), log, signal_sender))
+        } else {
+            let initialize_line = initialize(programs, context);
+            tasks.push(Task::spawn(async move {
+                let _ = pipes::write(stdin, initialize_line, ready_receiver, lines).await;
+            }));
+            let node_requests = NodeRequests::new(&programs.agent_api, context);
+            Task::spawn(pipes::read(stdout, node_requests, log, signal_sender))
         }
-        None => {
-            let ports = assigned_ports.clone();
-            tasks.push(Task::spawn(watch_if_own(ports, group, signal_sender, ports::watch_start)));
-            Task::spawn(output::log(stdout, LogStream::Stdout, context.log.clone()))
-        }
+    } else {
+        // Any other program has started once its ports are healthy, and its output is only a log.
+        tasks.push(Task::spawn(watch_if_own(ports, group, signal_sender, ports::watch_start)));
+        Task::spawn(output::log(stdout, LogStream::Stdout, log))
     };
+    let log_stderr = output::log(stderr, LogStream::Stderr, context.log.clone());
+
     context.instance.set_ports(assigned_ports);
     context.attach(Workload::Program(group));
+
     Ok(RunningProgram {
         end: watch_end(group),
         child,
@@ -222,6 +239,11 @@ async fn start(
     })
 }
 
+/// Creates the error for a program that lacks the given `part`.
+fn missing(part: &str) -> io::Error {
+    io::Error::other(format!("the program has no {part}"))
+}
+
 /// Records the process group of an instance, and passes the current end of its lease to the guard.
 async fn register_group(
     programs: &RuntimeResources,
@@ -229,6 +251,8 @@ async fn register_group(
     group: Pid,
 ) -> Result<(), ProgramStartError> {
     programs.watch(group.as_raw_pid(), context.instance);
+
+    // The lease may have been extended while the program was starting.
     let group_id = group.as_raw_pid().unsigned_abs();
     if let Some(lease_end) = programs.set_process_group(context.instance, Some(group_id)) {
         programs.spawner()?.extend_lease(group_id, lease_end).await;
@@ -247,10 +271,17 @@ pub(super) async fn grant_rights(
     let RunContext { spec, instance, .. } = context;
     let token = programs.tokens.issue(ProgramIdentity::Agent(instance.identity()))?;
     command.env(HostConfig::TOKEN_VARIABLE, token.reveal());
+
     let folder = files::folder_of(&programs.work_dir, &spec.name, instance.epoch);
-    let data_folder = spec.data.as_ref().map(|_| programs.folders.path(&spec.name));
     let scratch = files::scratch_of(&folder);
-    let own_folder = data_folder.or(program.folder.is_none().then_some(folder));
+    let own_folder = if spec.data.is_some() {
+        Some(programs.folders.path(&spec.name))
+    } else if program.folder.is_none() {
+        Some(folder)
+    } else {
+        None
+    };
+
     let paths = RunPaths {
         home: programs.home.clone(),
         scratch,
@@ -258,13 +289,16 @@ pub(super) async fn grant_rights(
         stated_folder: program.folder.clone(),
     };
     confine(command, program, prepared, paths).await?;
-    // Programs keep their state below `HOME`, so it must not end with the temporary files.
+
+    // `confine` has set `HOME` to the scratch folder, which is deleted after the run. Programs keep
+    // their state below `HOME`, so their own folder is used instead where they have one.
     if let Some(home) = own_folder
         && program.confinement.is_some()
         && !program.env.contains_key("HOME")
     {
         command.env("HOME", std::path::absolute(home)?);
     }
+
     Ok(token)
 }
 
@@ -280,7 +314,10 @@ fn initialize(programs: &RuntimeResources, context: RunContext<'_>) -> Vec<u8> {
 
 /// Refuses a CPU limit that this computer cannot enforce, so that the next computer is tried.
 pub(crate) fn check_cpu_limit(percent: Option<u32>) -> Result<(), ProgramStartError> {
-    percent.map_or(Ok(()), |_| cpu_limit::check_support().map_err(ProgramStartError::CannotRun))
+    if percent.is_none() {
+        return Ok(());
+    }
+    cpu_limit::check_support().map_err(ProgramStartError::CannotRun)
 }
 
 /// Prepares the folder on a blocking thread, because up to 1 MiB of files may be written.
@@ -292,7 +329,8 @@ pub(crate) async fn prepare(
     let executable = command.first().cloned().unwrap_or_default();
     let search_path = env.get("PATH").map(Into::into).or_else(search_path);
     let folder = folder.to_owned();
-    let work = move || {
+
+    let work = task::spawn_blocking(move || {
         let search_path = search_path.as_deref().map(OsStr::new);
         match existing_folder {
             Some(existing_folder) => {
@@ -300,8 +338,8 @@ pub(crate) async fn prepare(
             }
             None => files::prepare(&folder, &executable, &files, tree.is_some(), search_path),
         }
-    };
-    task::spawn_blocking(work).await.map_err(io::Error::other)?
+    });
+    work.await.map_err(io::Error::other)?
 }
 
 /// Creates the command of an agent's program, with its arguments and environment variables.
@@ -315,11 +353,13 @@ fn command(
     let cpu_percent = context.spec.limits.cpu_percent;
     let setup = ProcessSetup { cpu_percent, ..ProcessSetup::default() };
     let mut command = isolated(programs, prepared, setup);
+
     let mut variables = ports::variables(ports);
     variables.extend(programs.folder_variable(context.spec));
     if program.stdio == ProgramStdio::Log {
         command.envs(UNBUFFERED);
     }
+
     command
         .args(program.command.iter().skip(1).map(|word| ports::expand(word, &variables)))
         .envs(context.variables(programs.node, &program.env, &variables))
@@ -354,10 +394,15 @@ pub(crate) fn search_path() -> Option<OsString> {
     let inherited = env::var_os("PATH")?;
     #[cfg(target_os = "macos")]
     let inherited = crate::login_shell::search_path().unwrap_or(inherited);
+
     let mut folders: Vec<PathBuf> = env::split_paths(&inherited).collect();
-    let exe_folder =
-        env::current_exe().ok().and_then(|program| program.parent().map(Path::to_owned));
-    folders.extend(exe_folder.filter(|folder| !folders.contains(folder)));
+    if let Ok(node) = env::current_exe()
+        && let Some(node_folder) = node.parent().map(Path::to_owned)
+        && !folders.contains(&node_folder)
+    {
+        folders.push(node_folder);
+    }
+
     Some(env::join_paths(folders).unwrap_or(inherited))
 }
 
@@ -365,6 +410,38 @@ pub(crate) fn search_path() -> Option<OsString> {
 pub(crate) const UNBUFFERED: [(&str, &str); 1] = [("PYTHONUNBUFFERED", "1")];
 
 impl RunningProgram {
+    /// Gives the program the time to end that the supervisor's `verdict` allows. Returns the exit
+    /// reason, or `None` if the program ended by itself, so that its exit status decides.
+    async fn carry_out(
+        &mut self,
+        verdict: Verdict,
+        context: RunContext<'_>,
+        orders: &mut mpsc::Receiver<TerminateOrder>,
+    ) -> Option<ExitReason> {
+        match verdict {
+            // Only the first process has ended, and the others may still be saving files.
+            Verdict::Ended if keeps_files(context.spec) => {
+                tokio::select! {
+                    _ = time::timeout(context.spec.stop_grace(), self.terminate()) => {}
+                    _ = wait_for_kill_order(orders) => {}
+                }
+                None
+            }
+            Verdict::Ended => None,
+            Verdict::Kill(reason) => Some(reason),
+            Verdict::Stop(grace, reason) => {
+                let kill_reason = tokio::select! {
+                    biased;
+                    in_time = self.stop(context, grace) => {
+                        if in_time { None } else { Some(ExitReason::stop_timeout(grace)) }
+                    }
+                    kill_reason = wait_for_kill_order(orders) => Some(kill_reason),
+                };
+                Some(stop_reason(reason, kill_reason, context.log))
+            }
+        }
+    }
+
     /// Requests a graceful stop, by a `shutdown` message and the end of input if the program reads
     /// messages, and then by `SIGTERM`. Returns `true` if the program has ended within `grace`.
     async fn stop(&mut self, context: RunContext<'_>, grace: Duration) -> bool {
@@ -374,10 +451,15 @@ impl RunningProgram {
             ProgramStdio::Mcp => grace.min(MCP_GRACE),
             ProgramStdio::JsonRpc => grace,
         };
+
         let deadline = time::Instant::now() + grace;
-        if time::timeout(signal_delay, ended(&mut self.child, self.end.as_ref())).await.is_ok() {
-            return !keeps_files(context.spec)
-                || time::timeout_at(deadline, self.terminate()).await.is_ok();
+        let first_ended = ended(&mut self.child, self.end.as_ref());
+        if time::timeout(signal_delay, first_ended).await.is_ok() {
+            // The remaining processes get time only if they may have files to save.
+            if !keeps_files(context.spec) {
+                return true;
+            }
+            return time::timeout_at(deadline, self.terminate()).await.is_ok();
         }
 
         let remaining_grace = grace.saturating_sub(signal_delay);
@@ -385,14 +467,15 @@ impl RunningProgram {
         // The program has used up its grace period before `SIGTERM`. It gets `TERM_GRACE` to react
         // to the signal, but counts as late in any case.
         if remaining_grace.is_zero() && context.spec.reads_input() {
-            let _late_anyway = time::timeout(TERM_GRACE, all_ended).await;
+            let _ = time::timeout(TERM_GRACE, all_ended).await;
             return false;
         }
+
         time::timeout(remaining_grace, all_ended).await.is_ok()
     }
 
-    /// Sends `SIGTERM`, and waits for all processes: a wrapper shell exits at once, while the server
-    /// that it started may still be saving its data.
+    /// Sends `SIGTERM`, and waits for all processes: a wrapper shell exits at once, while the
+    /// server that it started may still be saving its data.
     async fn terminate(&mut self) {
         tree::signal_group(self.group, GroupSignal::Terminate);
         ended(&mut self.child, self.end.as_ref()).await;
@@ -409,14 +492,19 @@ impl RunningProgram {
     ) -> ExitReason {
         tree::kill(self.group).await;
         context.instance.execs.close().await;
+
+        // The id of the group is forgotten everywhere before the process is reaped, because the id
+        // may be reused afterwards.
         programs.unwatch(self.group.as_raw_pid());
         programs.set_process_group(context.instance, None);
         if let Ok(spawner) = programs.spawner() {
             spawner.report_end(self.group.as_raw_pid().unsigned_abs()).await;
         }
+
         context.mailbox.close();
         context.instance.set_workload(None);
         let status = self.child.wait().await;
+
         self.tasks.iter().for_each(Task::abort);
         for reader in &mut self.readers {
             // A process that left its group may hold the pipe open forever.
@@ -424,33 +512,38 @@ impl RunningProgram {
                 reader.abort();
             }
         }
+
+        if let Some(reason) = known_reason {
+            return reason;
+        }
+
         // The last output may be more specific than the exit code.
-        while known_reason.is_none()
-            && let Ok(signal) = self.supervisor.signals.try_recv()
-        {
+        while let Ok(signal) = self.supervisor.signals.try_recv() {
             if let Signal::Failed(reason) = signal {
                 return reason;
             }
         }
-        known_reason.unwrap_or_else(|| match status {
+
+        match status {
             Ok(status) => exit_reason(status),
             Err(error) => {
                 tracing::warn!(agent = %context.spec.name, %error, "cannot read the exit code");
                 ExitReason::Exited { code: -1 }
             }
-        })
+        }
     }
 }
 
-/// Returns `true` if processes that outlive the first one of a program may have files to save.
+/// Returns `true` if the agent's files outlast the instance, so that its processes need time to
+/// save them.
 fn keeps_files(spec: &AgentSpec) -> bool {
     spec.data.is_some() || !spec.local_places().is_empty()
 }
 
 fn exit_reason(status: ExitStatus) -> ExitReason {
-    match (status.code(), tree::signal_of(status)) {
-        (Some(code), _) => ExitReason::Exited { code },
-        (None, signal) => ExitReason::Killed { signal: signal.unwrap_or(0) },
+    match status.code() {
+        Some(code) => ExitReason::Exited { code },
+        None => ExitReason::Killed { signal: tree::signal_of(status).unwrap_or(0) },
     }
 }
 

@@ -1,4 +1,7 @@
 //! Pseudoterminal of a command (`pty(7)`).
+//!
+//! An interactive `covey exec` runs its command on the terminal's device. The node holds the other
+//! side, where it types the person's input and reads what the command displays.
 
 use std::{io, os::fd::OwnedFd};
 
@@ -38,21 +41,27 @@ pub(super) struct PseudoTerminal {
 
 impl PseudoTerminal {
     pub(super) fn open(size: TerminalSize) -> io::Result<Self> {
-        // `posix_openpt` lacks `O_CLOEXEC` on macOS, so other programs could inherit the terminal.
+        // The master is opened directly, because `posix_openpt` lacks `O_CLOEXEC` on macOS, where
+        // other programs could then inherit the terminal.
         let flags = OFlags::RDWR | OFlags::NOCTTY | OFlags::CLOEXEC;
         let master = open("/dev/ptmx", flags, Mode::empty())?;
         grantpt(&master)?;
         unlockpt(&master)?;
+
         let path = ptsname(&master, Vec::new())?.to_string_lossy().into_owned();
         let device = open(path.as_str(), flags, Mode::empty())?;
+
         let mut settings = tcgetattr(&device)?;
-        // Backspace then erases a whole character.
+        // With `IUTF8`, backspace erases a whole character instead of one byte.
         settings.input_modes |= InputModes::IUTF8;
         tcsetattr(&device, OptionalActions::Now, &settings)?;
+
+        // Tokio's pipe types can drive the master, provided that it does not block.
         ioctl_fionbio(&master, true)?;
         let screen = pipe::Receiver::from_owned_fd_unchecked(master.try_clone()?)?;
         let keyboard = pipe::Sender::from_owned_fd_unchecked(master)?;
         resize(&keyboard, size)?;
+
         Ok(Self { keyboard, screen, device, path })
     }
 
@@ -63,28 +72,34 @@ impl PseudoTerminal {
             .stdin(self.device.try_clone()?)
             .stdout(self.device.try_clone()?)
             .stderr(self.device.try_clone()?);
+
         if let Some(confinement) = &mut program.confinement {
             confinement.write.extend(["/dev/tty".to_owned(), self.path.clone()]);
         }
         Ok(())
     }
 
-    /// Returns the task that writes the input of a started command, and the one that reads its output.
+    /// Spawns two tasks for a started command: the writer of its input and the reader of its
+    /// output.
     pub(super) fn connect(
         self,
         input: mpsc::Receiver<ExecInput>,
         output: mpsc::Sender<ExecOutput>,
     ) -> (Task, Task<io::Result<()>>) {
         let writer = Task::spawn(write_terminal(input, self.keyboard));
-        (writer, Task::spawn(copy_output(self.screen, JobStream::Stdout, output)))
+        let reader = Task::spawn(copy_output(self.screen, JobStream::Stdout, output));
+        (writer, reader)
     }
 }
 
+/// Passes input and size changes to the terminal, and types Ctrl-D at the end of the input. Errors
+/// are ignored, because the command may close the terminal at any time.
 async fn write_terminal(mut input: mpsc::Receiver<ExecInput>, mut keyboard: pipe::Sender) {
     while let Some(size) = copy_input(&mut input, &mut keyboard).await {
-        let _closed_already = resize(&keyboard, size);
+        let _ = resize(&keyboard, size);
     }
-    let _closed_already = keyboard.write_u8(END_OF_TRANSMISSION).await;
+
+    let _ = keyboard.write_u8(END_OF_TRANSMISSION).await;
 }
 
 /// Sets the size of a terminal; its foreground process group gets `SIGWINCH`.

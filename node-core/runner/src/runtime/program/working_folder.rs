@@ -1,4 +1,8 @@
 //! Working folder of an agent's program, from before its start until after its end.
+//!
+//! A program works in a folder that its specification states, in its data folder, or else in a
+//! temporary folder. The *sent* files, which come with the specification, are first written to a
+//! separate folder if the agent has data, and are then merged into the data folder.
 
 use std::{
     io,
@@ -37,13 +41,17 @@ pub(super) struct WorkingFolder {
 enum FolderKind {
     /// Folder of the user that the specification names.
     Stated,
+    /// Data folder of the agent.
     Data {
+        /// Whether the instance tries out a new version during an update.
         is_on_trial: bool,
     },
+    /// Folder that is removed at the end of the instance.
     Temporary,
 }
 
 impl WorkingFolder {
+    /// Chooses the folders of an instance, without creating them.
     pub(super) fn of(programs: &RuntimeResources, context: RunContext<'_>) -> Self {
         let RunContext { spec, instance, .. } = context;
         let temporary = files::folder_of(&programs.work_dir, &spec.name, instance.epoch);
@@ -60,6 +68,7 @@ impl WorkingFolder {
         } else {
             (temporary.clone(), FolderKind::Temporary)
         };
+
         let exclude = spec.data.as_ref().map(|data| data.exclude.clone()).unwrap_or_default();
         Self { temporary, sent, path, kind, exclude }
     }
@@ -72,12 +81,13 @@ impl WorkingFolder {
     ) -> io::Result<PreparedProgram> {
         let folder = self.clone();
         let log = log.clone();
-        let work = move || match folder.kind {
+
+        let work = spawn_blocking(move || match folder.kind {
             FolderKind::Data { .. } => folder.install(&prepared, &log),
             FolderKind::Temporary => Leftovers::record_start(&folder.path).map(|()| prepared),
             FolderKind::Stated => Ok(prepared),
-        };
-        spawn_blocking(work).await.map_err(io::Error::other)?
+        });
+        work.await.map_err(io::Error::other)?
     }
 
     /// Removes the folders that end with the instance, and sets aside what the program wrote there.
@@ -90,18 +100,19 @@ impl WorkingFolder {
         let leftovers = programs.leftovers.clone();
         let origin = LeftoverOrigin::Agent(context.spec.name.clone());
         let log = context.log.clone();
-        let work = move || {
-            if start_record_of(&temporary).try_exists()?
-                && leftovers.set_aside(&temporary, &origin)?.is_some()
-            {
+
+        let work = spawn_blocking(move || {
+            let has_run_here = start_record_of(&temporary).try_exists()?;
+            if has_run_here && leftovers.set_aside(&temporary, &origin)?.is_some() {
                 let text = "the files that it wrote were set aside, see `covey data leftovers ls`; \
                             `--keep-data` keeps them for the next start";
                 log.write(LogStream::Host, text.to_owned());
             }
+
             covey_os::folder::remove(&sent)?;
             files::remove(&temporary)
-        };
-        spawn_blocking(work).await.map_err(io::Error::other)?
+        });
+        work.await.map_err(io::Error::other)?
     }
 
     /// Moves the sent files into the data folder. An update fails if one of its changes would have
@@ -114,8 +125,9 @@ impl WorkingFolder {
         let folder = dunce::canonicalize(&self.path)?;
         let installation =
             Installation::plan(&self.sent, &folder, &self.exclude).map_err(io::Error::other)?;
-        if let (Some(path), FolderKind::Data { is_on_trial: true }) =
-            (installation.conflict(), self.kind)
+
+        if let Some(path) = installation.conflict()
+            && matches!(self.kind, FolderKind::Data { is_on_trial: true })
         {
             return Err(conflict_error(&path));
         }
@@ -124,9 +136,11 @@ impl WorkingFolder {
             let text = format!("keeps its own {}, which differs from the sent one", path.display());
             log.write(LogStream::Host, text);
         }
+
         installation.apply()?;
         covey_os::folder::remove(&self.sent)?;
 
+        // A program that was among the sent files has moved with them.
         let program = match prepared.program.strip_prefix(&prepared.folder) {
             Ok(sent_program) => folder.join(sent_program),
             Err(_) => prepared.program.clone(),

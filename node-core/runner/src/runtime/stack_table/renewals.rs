@@ -1,6 +1,11 @@
-//! Renewals of the leases of stacks, on their way to the [watchdog](crate::process_guard::stack_watchdog).
+//! Renewals of the leases of stacks, on their way to the
+//! [watchdog](crate::process_guard::stack_watchdog).
+//!
+//! The containers of a stack keep running when their node dies. The watchdog is a separate process
+//! that stops them before another computer takes the stack over. Each renewal tells it the new time
+//! of that stop, so the time never comes while the node is alive.
 
-use std::{io, path::Path};
+use std::{io, path::Path, time::Duration};
 
 use covey_node_logic::supervision::StackLeases;
 use covey_os::{clock, folder};
@@ -13,32 +18,29 @@ use crate::process_guard::{
 };
 
 impl StackTable {
-    /// Lets the leases begin again.
+    /// Renews the leases of all recorded stacks, counting from now.
     pub(crate) fn renew(&self, leases: &StackLeases) {
         let at = clock::uptime();
-        let watched = |record: &StackRecord| {
-            let stop = match leases.stacks.get(&record.spec.name) {
-                Some(times) => times.map(|it| (at + it.stop, it.kill.saturating_sub(it.stop))),
-                // The node is stopping this stack. If it dies, the watchdog finishes that.
-                None => Some((at + record.spec.stop_grace(), record.spec.stop_grace())),
-            };
-            WatchedStack {
+        let stacks = self
+            .all()
+            .iter()
+            .map(|record| WatchedStack {
                 socket: record.socket.clone(),
-                containers: record.services.values().map(|it| it.id.clone()).collect(),
+                containers: record.services.values().map(|service| service.id.clone()).collect(),
                 marker: self.path(&record.spec.name).join(MARKER),
-                stop: stop.filter(|_| leases.is_decided),
-            }
-        };
+                stop: planned_stop(record, leases, at),
+            })
+            .collect();
 
-        let stacks = self.all().iter().map(|record| watched(record)).collect();
         self.renewals.send_replace(Renewal { at, is_decided: leases.is_decided, stacks });
     }
 
     /// Returns the task that passes the renewals to a watchdog, until the table is dropped. It
-    /// starts the watchdog with the first stack, and replaces one that was killed.
+    /// starts the watchdog once there is a stack, and replaces a watchdog that was killed.
     pub(crate) fn feed_watchdog(&self, guard: GuardProgram) -> impl Future<Output = ()> + use<> {
         let mut renewals = self.renewals.subscribe();
         let folder = self.folder.clone();
+
         async move {
             let mut watchdog = None;
             while renewals.changed().await.is_ok() {
@@ -47,26 +49,58 @@ impl StackTable {
                     continue;
                 }
 
-                let result = send(watchdog, &guard, &folder, &renewal).await;
-                watchdog = result
-                    .inspect_err(|error| tracing::warn!(%error, "stacks have no watchdog"))
-                    .ok();
+                watchdog = match send(watchdog, &guard, &folder, &renewal).await {
+                    Ok(process) => Some(process),
+                    Err(error) => {
+                        // The next renewal starts a new watchdog.
+                        tracing::warn!(%error, "stacks have no watchdog");
+                        None
+                    }
+                };
             }
         }
     }
 }
 
-/// Sends a renewal to `watchdog`, or to a new one, and returns that process.
+/// Returns the uptime at which the watchdog is to stop a stack, and the timeout of that stop.
+/// Returns `None` if the stack's lease is unlimited, or the node has not yet decided on its leases.
+fn planned_stop(
+    record: &StackRecord,
+    leases: &StackLeases,
+    now: Duration,
+) -> Option<(Duration, Duration)> {
+    if !leases.is_decided {
+        return None;
+    }
+
+    match leases.stacks.get(&record.spec.name) {
+        Some(Some(times)) => Some((now + times.stop, times.kill.saturating_sub(times.stop))),
+        Some(None) => None,
+        // The node is stopping this stack. If the node dies, the watchdog finishes the stop.
+        None => {
+            let grace = record.spec.stop_grace();
+            Some((now + grace, grace))
+        }
+    }
+}
+
+/// Sends a renewal to `watchdog`, after starting a watchdog if there is none. Returns the process.
 async fn send(
     watchdog: Option<Child>,
     guard: &GuardProgram,
     folder: &Path,
     renewal: &Renewal,
 ) -> io::Result<Child> {
-    let start = || folder::create_private(folder).and_then(|()| guard.watch_stacks(folder));
-    let mut watchdog = watchdog.map_or_else(start, Ok)?;
+    let mut watchdog = match watchdog {
+        Some(running) => running,
+        None => {
+            folder::create_private(folder)?;
+            guard.watch_stacks(folder)?
+        }
+    };
 
     let line = serde_json::to_string(renewal)? + "\n";
-    watchdog.stdin.as_mut().ok_or(io::ErrorKind::BrokenPipe)?.write_all(line.as_bytes()).await?;
+    let input = watchdog.stdin.as_mut().ok_or(io::ErrorKind::BrokenPipe)?;
+    input.write_all(line.as_bytes()).await?;
     Ok(watchdog)
 }

@@ -1,7 +1,8 @@
 //! Members of process groups on Linux, without reading every process of the machine each time.
 //!
-//! The kernel has no list of a group, and a walk from parents to children would miss orphans. A
-//! search therefore lists the names in `/proc`, and reads the group of each process once.
+//! The kernel offers no list of a group's members, and a walk from parents to children would miss
+//! orphans. A search therefore lists the names in `/proc`, and reads the group of a process only
+//! the first time that it sees the process.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -11,10 +12,16 @@ use std::{
 
 use parking_lot::Mutex;
 
+use super::read_proc;
 use crate::runtime::process::tree;
 
-/// Id of a process, and the inode of its folder, which differs after a reuse of the id.
-type ProcessKey = (i32, u64);
+/// Identity of a process.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+struct ProcessKey {
+    id: i32,
+    /// Inode of the folder in `/proc`, which differs after a reuse of the id.
+    inode: u64,
+}
 
 /// Group in which each process was first seen.
 #[derive(Debug)]
@@ -25,35 +32,53 @@ struct GroupCache(BTreeMap<ProcessKey, i32>);
 pub(super) fn find(groups: &BTreeSet<i32>) -> io::Result<Vec<i32>> {
     static CACHE: Mutex<GroupCache> = Mutex::new(GroupCache(BTreeMap::new()));
 
-    let key_of = |entry: fs::DirEntry| -> Option<ProcessKey> {
-        Some((entry.file_name().to_str()?.parse().ok()?, entry.ino()))
-    };
-    let read_group = |process: i32| {
-        let stat = fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
-        tree::state_in_stat(&stat).map(|(_, _, group)| group)
-    };
     let mut cache = CACHE.lock();
-    cache.update(fs::read_dir("/proc")?.flatten().filter_map(key_of), read_group);
+    let processes = fs::read_dir("/proc")?.flatten().filter_map(|entry| key_of(&entry));
+    cache.update(processes, current_group);
     Ok(cache.members(groups))
 }
 
+/// Returns `None` for the entries of `/proc` that are not processes.
+fn key_of(entry: &fs::DirEntry) -> Option<ProcessKey> {
+    let id = entry.file_name().to_str()?.parse().ok()?;
+    Some(ProcessKey { id, inode: entry.ino() })
+}
+
+/// Reads the group of a process; `None` if the process has ended.
+fn current_group(process: i32) -> Option<i32> {
+    let stat = read_proc(process, "stat")?;
+    Some(tree::state_in_stat(&stat)?.group)
+}
+
 impl GroupCache {
-    /// Replaces the processes, and reads the groups of the unknown ones.
+    /// Replaces the cached processes, and calls `read_group` only for processes that are new.
     fn update(
         &mut self,
         processes: impl IntoIterator<Item = ProcessKey>,
         read_group: impl Fn(i32) -> Option<i32>,
     ) {
-        let with_group =
-            |key: ProcessKey| Some((key, self.0.get(&key).copied().or_else(|| read_group(key.0))?));
-        self.0 = processes.into_iter().filter_map(with_group).collect();
+        let mut updated = BTreeMap::new();
+        for process in processes {
+            let cached_group = self.0.get(&process).copied();
+            if let Some(group) = cached_group.or_else(|| read_group(process.id)) {
+                updated.insert(process, group);
+            }
+        }
+
+        self.0 = updated;
     }
 
     fn members(&self, groups: &BTreeSet<i32>) -> Vec<i32> {
-        // A leader may have been seen between its fork and the creation of its group.
-        let members =
-            self.0.iter().filter(|((id, _), group)| groups.contains(*group) || groups.contains(id));
-        members.map(|((id, _), _)| *id).collect()
+        let mut members = Vec::new();
+        for (process, group) in &self.0 {
+            // A leader may have been seen between its fork and the creation of its group, and is
+            // then cached with the wrong group.
+            let is_leader = groups.contains(&process.id);
+            if is_leader || groups.contains(group) {
+                members.push(process.id);
+            }
+        }
+        members
     }
 }
 
@@ -61,18 +86,23 @@ impl GroupCache {
 mod tests {
     use super::*;
 
+    fn key(id: i32, inode: u64) -> ProcessKey {
+        ProcessKey { id, inode }
+    }
+
     #[test]
     fn only_new_processes_and_reused_ids_are_read() {
-        let mut cache = GroupCache(BTreeMap::from([((20, 1), 1), ((21, 2), 1), ((22, 3), 7)]));
+        let mut cache =
+            GroupCache(BTreeMap::from([(key(20, 1), 1), (key(21, 2), 1), (key(22, 3), 7)]));
 
-        cache.update([(20, 1), (21, 4), (23, 5)], |_| Some(7));
+        cache.update([key(20, 1), key(21, 4), key(23, 5)], |_| Some(7));
 
         assert_eq!(cache.members(&BTreeSet::from([7])), [21, 23]);
     }
 
     #[test]
     fn leader_that_was_seen_in_the_group_of_the_node_is_found() {
-        let cache = GroupCache(BTreeMap::from([((7, 1), 1)]));
+        let cache = GroupCache(BTreeMap::from([(key(7, 1), 1)]));
 
         assert_eq!(cache.members(&BTreeSet::from([7])), [7]);
     }

@@ -1,4 +1,8 @@
-//! Rate of the samples of process groups: lower while all of them are idle.
+//! Rate at which the usage of process groups is sampled.
+//!
+//! Memory limits need frequent samples, but each sample costs CPU time. While all groups are idle,
+//! most samples are therefore replaced by a *check*, which only looks whether the set of groups has
+//! changed.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -17,7 +21,7 @@ const CHECKS_PER_IDLE_SAMPLE: u32 = 5;
 /// CPU time between two samples up to which a group is idle: one clock tick each in user mode and
 /// in the kernel.
 const MAX_IDLE_CPU: Duration = Duration::from_millis(20);
-/// Growth between two samples up to which a group is idle: the unit of the limits.
+/// Growth of memory between two samples up to which a group is idle: one MiB, the unit of limits.
 const MAX_IDLE_GROWTH_KIB: u64 = 1_024;
 
 /// Schedule of the samples.
@@ -44,22 +48,33 @@ impl SamplePace {
             self.record(&BTreeMap::new());
             return false;
         }
-        let is_known = self.last_sample.keys().eq(groups);
-        let checks = self.idle_checks.map(|checks| checks + 1);
-        self.idle_checks = checks.filter(|checks| is_known && *checks < CHECKS_PER_IDLE_SAMPLE);
-        self.idle_checks.is_none()
+        let Some(earlier_checks) = self.idle_checks else { return true };
+
+        let checks = earlier_checks + 1;
+        let has_same_groups = self.last_sample.keys().eq(groups);
+        if has_same_groups && checks < CHECKS_PER_IDLE_SAMPLE {
+            self.idle_checks = Some(checks);
+            return false;
+        }
+
+        self.idle_checks = None;
+        true
     }
 
     /// Records a sample.
     pub(crate) fn record(&mut self, sample: &BTreeMap<i32, GroupUsage>) {
-        let is_idle = sample.iter().all(|(group, usage)| {
-            self.last_sample.get(group).is_some_and(|last| {
-                usage.kib <= last.kib + MAX_IDLE_GROWTH_KIB
-                    && usage.cpu <= last.cpu.map(|cpu| cpu + MAX_IDLE_CPU)
-            })
-        });
-        self.idle_checks = is_idle.then_some(0);
+        let are_all_idle = sample.iter().all(|(group, usage)| self.is_idle(*group, usage));
+        self.idle_checks = if are_all_idle { Some(0) } else { None };
         self.last_sample.clone_from(sample);
+    }
+
+    /// Returns `true` if a group has hardly run or grown since the last sample.
+    fn is_idle(&self, group: i32, usage: &GroupUsage) -> bool {
+        let Some(last) = self.last_sample.get(&group) else { return false };
+
+        let max_kib = last.kib + MAX_IDLE_GROWTH_KIB;
+        let max_cpu = last.cpu.map(|cpu| cpu + MAX_IDLE_CPU);
+        usage.kib <= max_kib && usage.cpu <= max_cpu
     }
 }
 

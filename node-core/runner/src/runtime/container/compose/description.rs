@@ -1,5 +1,8 @@
-//! Reading of the engine's description of a container. Docker and Podman omit different fields, and
-//! write `null` for empty lists.
+//! Reads the engine's description of a container that Compose has created.
+//!
+//! Covey needs these settings to take the container's project over. Docker and Podman omit
+//! different fields, and write `null` for empty lists. The description is therefore read as untyped
+//! JSON, with a default for anything that is missing.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -19,7 +22,7 @@ use crate::runtime::container::engine::EngineError;
 const ANONYMOUS_NAME_LEN: usize = 64;
 
 impl ComposeEngine {
-    /// Pins a service to the image of its container, wherever the tag has moved since.
+    /// Pins a service to the image that its container runs, even if the tag has moved since.
     ///
     /// # Errors
     ///
@@ -29,8 +32,9 @@ impl ComposeEngine {
         service: &mut ProjectService,
         container: &ComposeContainer,
     ) -> io::Result<()> {
-        let pin = self.0.pin_of(&service.image, &container.image_id).await;
-        service.pin(&pin.map_err(io::Error::other)?);
+        let pin =
+            self.0.pin_of(&service.image, &container.image_id).await.map_err(io::Error::other)?;
+        service.pin(&pin);
         Ok(())
     }
 
@@ -44,6 +48,7 @@ impl ComposeEngine {
         Ok(paths.iter().map(|path| format!("/{}", path.display())).collect())
     }
 
+    /// Describes the container `id`. The caller fills in `network_users`.
     pub(super) async fn describe(
         &self,
         id: &str,
@@ -56,6 +61,7 @@ impl ComposeEngine {
         let labels: BTreeMap<String, String> = field(&container, "/Config/Labels");
         let networks: BTreeMap<String, Value> = field(&container, "/NetworkSettings/Networks");
         let restart: Value = field(&container, "/HostConfig/RestartPolicy");
+
         Ok(ComposeContainer {
             id: id.to_owned(),
             name: field::<String>(&container, "/Name").trim_start_matches('/').to_owned(),
@@ -92,13 +98,16 @@ pub(super) fn mounts(container: &Value, volumes: &[VolumeEntry]) -> Vec<ComposeM
         };
 
         let volume = volumes.iter().find(|volume| volume.name == source);
-        let is_random =
-            source.len() == ANONYMOUS_NAME_LEN && source.bytes().all(|it| it.is_ascii_hexdigit());
+        let has_random_name = source.len() == ANONYMOUS_NAME_LEN
+            && source.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let has_anonymous_label =
+            volume.is_some_and(|volume| volume.label(ANONYMOUS_LABEL).is_some());
+
         mounts.push(ComposeMount {
             device: volume.and_then(|volume| volume.options.as_ref()?.get("device").cloned()),
             target: field(&mount, "/Destination"),
             is_writable: field(&mount, "/RW"),
-            is_anonymous: is_random || volume.is_some_and(|it| it.label(ANONYMOUS_LABEL).is_some()),
+            is_anonymous: has_random_name || has_anonymous_label,
             source,
         });
     }
@@ -108,9 +117,13 @@ pub(super) fn mounts(container: &Value, volumes: &[VolumeEntry]) -> Vec<ComposeM
 }
 
 fn state(container: &Value, labels: &BTreeMap<String, String>) -> ComposeState {
+    if labels.contains_key(PLACEHOLDER_LABEL) {
+        return ComposeState::Placeholder;
+    }
+
+    let status: String = field(container, "/State/Status");
     let health: String = field(container, "/State/Health/Status");
-    match field::<String>(container, "/State/Status").as_str() {
-        _ if labels.contains_key(PLACEHOLDER_LABEL) => ComposeState::Placeholder,
+    match status.as_str() {
         "running" | "paused" if health != "unhealthy" => ComposeState::Running,
         "running" | "paused" | "restarting" => ComposeState::Failing,
         _ => ComposeState::Stopped,
@@ -120,19 +133,28 @@ fn state(container: &Value, labels: &BTreeMap<String, String>) -> ComposeState {
 /// Returns the environment variables of a container or an image.
 fn variables(description: &Value) -> BTreeMap<String, String> {
     let lines: Vec<String> = field(description, "/Config/Env");
-    let pairs = lines.iter().filter_map(|line| line.split_once('='));
-    pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
+    lines
+        .iter()
+        .filter_map(|line| line.split_once('='))
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .collect()
 }
 
+/// Returns the ports that are published under a fixed number, each as `NUMBER:TARGET`.
 fn fixed_ports(container: &Value) -> BTreeSet<String> {
     let bindings: BTreeMap<String, Option<Vec<Value>>> =
         field(container, "/HostConfig/PortBindings");
 
     let mut ports = BTreeSet::new();
     for (target, addresses) in bindings {
-        let numbers = addresses.iter().flatten().map(|it| field::<String>(it, "/HostPort"));
-        let fixed = numbers.filter(|number| !["", "0"].contains(&number.as_str()));
-        ports.extend(fixed.map(|number| format!("{number}:{target}")));
+        for address in addresses.unwrap_or_default() {
+            // Without a number, or with 0, the engine chooses a free port.
+            let number: String = field(&address, "/HostPort");
+            if !number.is_empty() && number != "0" {
+                ports.insert(format!("{number}:{target}"));
+            }
+        }
     }
+
     ports
 }

@@ -1,4 +1,8 @@
 //! Discovery of the projects of Compose, by the labels of containers and volumes.
+//!
+//! The engine has no list of projects; Compose only labels each object with its project's name.
+//! Covey's own containers and the parked copies of replaced ones may have that label too, and are
+//! left out here.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -20,6 +24,7 @@ use crate::runtime::container::engine::NODE_LABEL;
 pub struct ComposeProject {
     /// Labels of the newest container; empty after `docker compose down`.
     pub labels: BTreeMap<String, String>,
+    /// Number of containers, stopped ones included.
     pub containers: u32,
     /// Number of containers that run.
     pub running: u32,
@@ -66,15 +71,20 @@ impl ComposeEngine {
 
             let project = projects.entry(name.to_owned()).or_default();
             project.containers += 1;
-            project.running += u32::from(entry.is_active());
+            if entry.is_active() {
+                project.running += 1;
+            }
+            // The entries come oldest first, so the labels of the newest container remain.
             project.labels = entry.labels.unwrap_or_default();
         }
 
+        // After `docker compose down`, only the volumes of a project are left.
         for volume in self.volume_entries().await? {
             if let Some(name) = volume.label(Project::COMPOSE_LABEL) {
                 projects.entry(name.to_owned()).or_default();
             }
         }
+
         Ok(projects)
     }
 
@@ -88,17 +98,21 @@ impl ComposeEngine {
             .container_entries()
             .await?
             .into_iter()
-            .partition(|it| it.project() == Some(project));
+            .partition(|entry| entry.project() == Some(project));
         let volumes = self.volume_entries().await?;
 
         let mut containers = Vec::new();
         for entry in own {
-            let description = self.describe(&entry.id, &volumes).await;
-            let mut container = description.map_err(io::Error::other)?;
-            let users = others.iter().filter(|other| other.uses_network_of(&container));
-            container.network_users = users.map(|user| user.name().to_owned()).collect();
+            let mut container =
+                self.describe(&entry.id, &volumes).await.map_err(io::Error::other)?;
+            for other in &others {
+                if other.uses_network_of(&container) {
+                    container.network_users.push(other.name().to_owned());
+                }
+            }
             containers.push(container);
         }
+
         Ok(containers)
     }
 
@@ -110,7 +124,9 @@ impl ComposeEngine {
     pub async fn count_own(&self, agent: &Name) -> io::Result<(usize, usize)> {
         let mut entries = self.container_entries().await?;
         entries.retain(|entry| entry.label("covey.agent") == Some(agent.as_str()));
-        Ok((entries.iter().filter(|entry| entry.is_active()).count(), entries.len()))
+
+        let running = entries.iter().filter(|entry| entry.is_active()).count();
+        Ok((running, entries.len()))
     }
 
     /// Returns the names of all volumes.
@@ -147,23 +163,29 @@ impl ContainerEntry {
 
     /// Returns the project, if this is the container of a service under Compose.
     fn project(&self) -> Option<&str> {
-        let is_service = self.label(NODE_LABEL).is_none()
-            && self.label(PARKED_LABEL).is_none()
-            && self.label(ONE_OFF_LABEL) != Some("True");
-        self.label(Project::COMPOSE_LABEL).filter(|_| is_service)
+        let is_of_covey = self.label(NODE_LABEL).is_some() || self.label(PARKED_LABEL).is_some();
+        let is_one_off = self.label(ONE_OFF_LABEL) == Some("True");
+        if is_of_covey || is_one_off {
+            return None;
+        }
+
+        self.label(Project::COMPOSE_LABEL)
     }
 
     fn name(&self) -> &str {
         self.names.first().map_or("", |name| name.trim_start_matches('/'))
     }
 
+    /// Returns `true` if this container would lose its network if `container` were replaced.
     fn uses_network_of(&self, container: &ComposeContainer) -> bool {
-        let mode = self.host_config.get("NetworkMode").and_then(Value::as_str);
-        let owner = mode.and_then(|mode| mode.strip_prefix("container:"));
         // Covey recreates its own containers when their network changes.
-        self.is_active()
-            && self.label(NODE_LABEL).is_none()
-            && owner.is_some_and(|it| it == container.id || it == container.name)
+        if !self.is_active() || self.label(NODE_LABEL).is_some() {
+            return false;
+        }
+
+        let mode = self.host_config.get("NetworkMode").and_then(Value::as_str).unwrap_or_default();
+        let Some(owner) = mode.strip_prefix("container:") else { return false };
+        owner == container.id || owner == container.name
     }
 }
 

@@ -1,8 +1,9 @@
-//! Stopped copies of the containers that an adoption has replaced.
+//! Keeps stopped copies of the containers that Covey has replaced when it adopted their project.
 //!
-//! Compose finds containers by their labels, which cannot change. Under any name, an old container
-//! would be started by `docker compose up` beside that of Covey, and be deleted by `down`. So each is
-//! replaced by a copy in another project, with its settings, volumes and written files.
+//! Compose finds containers by their labels, which cannot change. Even under another name, an old
+//! container would be started by `docker compose up` next to Covey's container, and be deleted by
+//! `down`. So each container is *parked*: replaced by a copy in another project, with the same
+//! settings, volumes and written files. The copies are removed after a week.
 
 use std::{collections::BTreeMap, io, time::Duration};
 
@@ -38,11 +39,13 @@ impl ComposeEngine {
         for container in containers {
             self.copy(container, containers).await.map_err(io::Error::other)?;
         }
+
         for container in containers.iter().rev() {
             // Podman lets Compose, or a boot, start the container again.
             let _reported_by_the_removal = self.0.stop(&container.id, container.stop_grace).await;
             self.delete(&format!("/containers/{}", container.id)).await?;
         }
+
         Ok(())
     }
 
@@ -52,20 +55,24 @@ impl ComposeEngine {
     ///
     /// The engine refuses a removal.
     pub async fn remove_expired(&self) -> io::Result<()> {
-        let limit = (clock::wall().0 / 1_000).saturating_sub(RETENTION.as_secs());
+        let now_s = clock::wall().0 / 1_000;
+        let cutoff_s = now_s.saturating_sub(RETENTION.as_secs());
 
+        // A failure does not keep the other containers from being removed. The first is returned.
         let mut result = Ok(());
         for entry in self.container_entries().await? {
             let Some(image) = entry.label(PARKED_LABEL) else { continue };
-            if entry.created > limit || entry.is_active() {
+            if entry.created > cutoff_s || entry.is_active() {
                 continue;
             }
 
+            tracing::debug!(container = %entry.id, "removing an expired parked container");
             result = result.and(self.delete(&format!("/containers/{}", entry.id)).await);
             if !image.is_empty() {
                 result = result.and(self.delete(&format!("/images/{image}?noprune=true")).await);
             }
         }
+
         result
     }
 
@@ -77,12 +84,16 @@ impl ComposeEngine {
         }
     }
 
+    /// Creates the parked copy of `old`, which is one of the containers `all`.
     async fn copy(&self, old: &OldContainer, all: &[OldContainer]) -> Result<(), EngineError> {
         let name = parked_name(old);
         let description: Value = match self.0.get(&format!("/containers/{}/json", old.id)).await {
+            // An earlier attempt may have removed the container already.
             Err(EngineError::Missing(_)) => return Ok(()),
             result => result?,
         };
+
+        // A placeholder has nothing to keep, and an earlier attempt may have made the copy.
         let mut labels: BTreeMap<String, String> = field(&description, "/Config/Labels");
         if labels.contains_key(PLACEHOLDER_LABEL) || self.0.state(&name).await.is_ok() {
             return Ok(());
@@ -91,14 +102,18 @@ impl ComposeEngine {
         let saved_image = self.save_written_files(&old.id).await?;
         labels.insert(PARKED_LABEL.to_owned(), saved_image.clone().unwrap_or_default());
         for label in [Project::COMPOSE_LABEL, "io.podman.compose.project"] {
-            labels.entry(label.to_owned()).and_modify(|project| project.push_str(PARKED_SUFFIX));
+            if let Some(project) = labels.get_mut(label) {
+                project.push_str(PARKED_SUFFIX);
+            }
         }
         let image = saved_image.unwrap_or_else(|| field(&description, "/Image"));
 
-        let bind = |ComposeMount { source, target, is_writable, .. }| {
-            format!("{source}:{target}:{}", if is_writable { "rw" } else { "ro" })
-        };
-        let binds: Vec<String> = mounts(&description, &[]).into_iter().map(bind).collect();
+        let mut binds = Vec::new();
+        for ComposeMount { source, target, is_writable, .. } in mounts(&description, &[]) {
+            let access = if is_writable { "rw" } else { "ro" };
+            binds.push(format!("{source}:{target}:{access}"));
+        }
+
         let essentials = json!({
             "Image": image,
             "Labels": labels,
@@ -114,6 +129,7 @@ impl ComposeEngine {
             tracing::warn!(container = %name, %error, "parked without its ports and networks");
             self.0.create(&name, &essentials).await?;
         }
+
         Ok(())
     }
 
@@ -123,15 +139,20 @@ impl ComposeEngine {
             return Ok(None);
         }
 
-        let (path, config) = (format!("/commit?container={id}&pause=false"), json!({}));
-        let commit =
-            async { read(self.0.request(Method::POST, &path, Some(&config)).await?).await };
+        let path = format!("/commit?container={id}&pause=false");
+        let config = json!({});
+        let commit = async {
+            let response = self.0.request(Method::POST, &path, Some(&config)).await?;
+            read(response).await
+        };
         let body = timeout(COMMIT_TIMEOUT, commit).await.map_err(no_response)??;
-        Ok(Some(field(&serde_json::from_slice(&body).map_err(no_response)?, "/Id")))
+
+        let image: Value = serde_json::from_slice(&body).map_err(no_response)?;
+        Ok(Some(field(&image, "/Id")))
     }
 }
 
-/// Returns the name of the copy. The id tells it from the copy of an earlier adoption.
+/// Returns the name of the copy. The id distinguishes it from the copy of an earlier adoption.
 fn parked_name(container: &OldContainer) -> String {
     format!("{}{PARKED_SUFFIX}-{:.6}", container.name, container.id)
 }
@@ -143,18 +164,25 @@ fn full_copy(description: &Value, essentials: &Value, all: &[OldContainer]) -> V
     body.extend(field::<Map<String, Value>>(essentials, ""));
 
     let mut host: Map<String, Value> = field(description, "/HostConfig");
-    host.retain(|key, _| !["Links", "Mounts", "RestartPolicy", "VolumesFrom"].contains(&&**key));
-    // Podman reports these under names that it refuses.
+    for key in ["Links", "Mounts", "RestartPolicy", "VolumesFrom"] {
+        host.remove(key);
+    }
+    // Podman reports the limits under names that it refuses.
     host.remove("Ulimits");
+
+    // The copy gets the original process limit, without the addition that blocks a start.
     let pids = field::<i64>(description, "/HostConfig/PidsLimit") % PIDS_FENCE;
     host.insert("PidsLimit".to_owned(), pids.into());
     host.extend(field::<Map<String, Value>>(essentials, "/HostConfig"));
 
+    // If the container shared the network of another one, the copies do the same.
     let network: String = field(description, "/HostConfig/NetworkMode");
     if let Some(owner) = all.iter().find(|owner| network == format!("container:{}", owner.id)) {
         host.insert("NetworkMode".to_owned(), format!("container:{}", parked_name(owner)).into());
-        body.retain(|key, _| !["ExposedPorts", "Hostname"].contains(&&**key));
+        body.remove("ExposedPorts");
+        body.remove("Hostname");
     }
+
     let aliases = description.pointer(&format!("/NetworkSettings/Networks/{network}/Aliases"));
     if let Some(aliases) = aliases {
         let endpoints = json!({ "EndpointsConfig": { network: { "Aliases": aliases } } });

@@ -1,4 +1,8 @@
-//! Preparation of the engine for the `docker compose up` after a release.
+//! Prepares the engine for a *release*, which hands a stack back to Docker Compose.
+//!
+//! The next `docker compose up` must find the same images and the same data. Named volumes only
+//! need Compose's labels. Anonymous volumes need a *placeholder*: a container that never runs, and
+//! from which Compose takes the volumes over when it recreates the service.
 
 use std::{collections::BTreeMap, io};
 
@@ -17,8 +21,8 @@ pub(super) const ANONYMOUS_LABEL: &str = "covey.anonymous";
 const PLACEHOLDER_PROGRAM: &str = "/released-by-covey/use-docker-compose-up";
 
 impl ComposeEngine {
-    /// Returns a project with the volumes that its images declare, and with a name in the engine for
-    /// each anonymous volume.
+    /// Returns a project with the volumes that its images declare, and with a name in the engine
+    /// for each anonymous volume.
     ///
     /// # Errors
     ///
@@ -26,11 +30,13 @@ impl ComposeEngine {
     pub async fn with_all_volumes(&self, stated: &Project) -> io::Result<Project> {
         let mut project = stated.clone();
         for (name, service) in &mut project.services {
-            let image =
+            let found =
                 self.0.find_image(&service.pinned_image()).await.map_err(io::Error::other)?;
-            let missing = || io::Error::other(format!("the image {} is missing", service.image));
-            let path = format!("/images/{}/json", image.ok_or_else(missing)?.id);
-            let description = self.0.get(&path).await.map_err(io::Error::other)?;
+            let Some(image) = found else {
+                return Err(io::Error::other(format!("the image {} is missing", service.image)));
+            };
+            let route = format!("/images/{}/json", image.id);
+            let description = self.0.get(&route).await.map_err(io::Error::other)?;
 
             for path in unmounted_paths(&description, service) {
                 service.volumes.push(format!("{}:{path}", Mount::anonymous_name(name, &path)));
@@ -38,12 +44,12 @@ impl ComposeEngine {
         }
 
         let prefix = stated.compose_name.as_deref().unwrap_or_default();
-        let mounts = project.services.keys().flat_map(|name| anonymous_mounts(&project, name));
-        let sources: Vec<String> = mounts.map(|mount| mount.source.to_owned()).collect();
-        for source in sources {
+        for source in anonymous_sources(&project) {
             let name = format!("{prefix}_{source}");
-            project.mounts.entry(source).or_default().volume.get_or_insert(name);
+            let record = project.mounts.entry(source).or_default();
+            record.volume.get_or_insert(name);
         }
+
         Ok(project)
     }
 
@@ -53,8 +59,8 @@ impl ComposeEngine {
     ///
     /// The engine refuses the volume.
     pub async fn create_volume(&self, project: &Project, source: &str) -> io::Result<()> {
-        let mut anonymous = project.services.keys().flat_map(|it| anonymous_mounts(project, it));
-        let labels = if anonymous.any(|mount| mount.source == source) {
+        let is_anonymous = anonymous_sources(project).iter().any(|name| name == source);
+        let labels = if is_anonymous {
             json!({ ANONYMOUS_LABEL: source })
         } else {
             json!({
@@ -64,8 +70,11 @@ impl ComposeEngine {
         };
 
         let volume = json!({ "Name": project.engine_source(source), "Labels": labels });
-        let result = self.0.call(Method::POST, "/volumes/create", Some(&volume)).await;
-        result.map(drop).map_err(io::Error::other)
+        self.0
+            .call(Method::POST, "/volumes/create", Some(&volume))
+            .await
+            .map_err(io::Error::other)?;
+        Ok(())
     }
 
     /// Deletes a volume with its files, if it exists.
@@ -87,10 +96,10 @@ impl ComposeEngine {
         for (name, service) in &project.services {
             self.0.hand_over_image(&service.pinned_image()).await.map_err(io::Error::other)?;
 
-            let bind =
-                |it: Mount<'_>| format!("{}:{}", project.engine_source(it.source), it.target);
-            let binds: Vec<String> =
-                anonymous_mounts(project, name).into_iter().map(bind).collect();
+            let mut binds = Vec::new();
+            for Mount { source, target, .. } in anonymous_mounts(project, name) {
+                binds.push(format!("{}:{target}", project.engine_source(source)));
+            }
             if binds.is_empty() {
                 continue;
             }
@@ -101,11 +110,10 @@ impl ComposeEngine {
                 "Labels": placeholder_labels(project, name),
                 "HostConfig": { "Binds": binds, "NetworkMode": "none" },
             });
-            self.0
-                .create(&project.container_name("", name), &body)
-                .await
-                .map_err(io::Error::other)?;
+            let container = project.container_name("", name);
+            self.0.create(&container, &body).await.map_err(io::Error::other)?;
         }
+
         Ok(())
     }
 
@@ -120,14 +128,31 @@ impl ComposeEngine {
                 self.delete(&format!("/containers/{}", entry.id)).await?;
             }
         }
+
         Ok(())
     }
 }
 
+/// Returns the names that `project` has for the anonymous volumes of all its services.
+fn anonymous_sources(project: &Project) -> Vec<String> {
+    project
+        .services
+        .keys()
+        .flat_map(|service| anonymous_mounts(project, service))
+        .map(|mount| mount.source.to_owned())
+        .collect()
+}
+
+/// Returns the mounts of the anonymous volumes of one service.
 fn anonymous_mounts<'a>(project: &'a Project, service: &str) -> Vec<Mount<'a>> {
-    let texts = project.services.get(service).into_iter().flat_map(|service| &service.volumes);
-    let mounts = texts.map(|text| Mount::parse(text));
-    mounts.filter(|mount| mount.source == Mount::anonymous_name(service, mount.target)).collect()
+    let Some(definition) = project.services.get(service) else { return Vec::new() };
+
+    definition
+        .volumes
+        .iter()
+        .map(|text| Mount::parse(text))
+        .filter(|mount| mount.source == Mount::anonymous_name(service, mount.target))
+        .collect()
 }
 
 fn placeholder_labels(project: &Project, service: &str) -> BTreeMap<String, String> {

@@ -1,4 +1,8 @@
-//! Stop of the containers of Compose for an adoption, and their return after a failure.
+//! Stops the containers of Compose when Covey adopts their project, and restores them on failure.
+//!
+//! The old containers must not run next to Covey's, because both use the same data. Each therefore
+//! loses its restart policy, is stopped and renamed, and gets a *fence*: a process limit so high
+//! that the container cannot start. All of this can be undone from an `OldContainer` record.
 
 use std::{io, time::Duration};
 
@@ -22,6 +26,7 @@ pub(super) const PIDS_FENCE: i64 = 1 << 40;
 pub struct OldContainer {
     pub(super) id: String,
     pub(super) name: String,
+    /// Name of the restart policy, and its maximum number of attempts.
     restart: (String, u32),
     was_running: bool,
     /// Position in the order of the start; containers of one stage stop together.
@@ -34,26 +39,27 @@ impl OldContainer {
     #[must_use]
     pub fn list(containers: &[ComposeContainer], project: &Project) -> Vec<Self> {
         let stages = project.stages();
-        let record = |container: &ComposeContainer| {
+
+        let mut records = Vec::new();
+        for container in containers {
             let service = project.services.get(&container.service);
-            Self {
+            records.push(Self {
                 id: container.id.clone(),
                 name: container.name.clone(),
                 restart: container.restart.clone(),
                 was_running: container.is_active(),
-                stage: stages.iter().position(|it| it.contains(&container.service.as_str())),
+                stage: stages.iter().position(|stage| stage.contains(&container.service.as_str())),
                 stop_grace: service.unwrap_or(&ProjectService::default()).stop_grace(),
-            }
-        };
+            });
+        }
 
-        let mut records: Vec<Self> = containers.iter().map(record).collect();
         records.sort_by_key(|record| record.stage);
         records
     }
 }
 
 impl ComposeEngine {
-    /// Stops containers so that neither a boot nor Compose starts them again, and frees their names.
+    /// Stops containers so that neither a boot nor Compose restarts them, and frees their names.
     ///
     /// # Errors
     ///
@@ -63,17 +69,19 @@ impl ComposeEngine {
             self.set_restart(container, "no", 0).await.map_err(io::Error::other)?;
         }
 
+        // The reverse order of the start stops each service before the services that it needs.
         for stage in containers.chunk_by(|a, b| a.stage == b.stage).rev() {
             let stops: Vec<_> = stage.iter().map(|old| self.stop_and_rename(old)).collect();
             for result in join_all(stops).await {
                 result.map_err(io::Error::other)?;
             }
         }
+
         Ok(())
     }
 
-    /// Gives containers their names and restart policies, and starts those that ran. Returns the
-    /// refusals of the engine, which another attempt would not end.
+    /// Restores the names and restart policies of containers, and starts those that were running.
+    /// Returns the engine's refusals, against which a retry would not help.
     ///
     /// # Errors
     ///
@@ -87,6 +95,7 @@ impl ComposeEngine {
                 Err(error) => refusals.push(format!("{}: {error}", container.name)),
             }
         }
+
         Ok(refusals)
     }
 
@@ -113,14 +122,16 @@ impl ComposeEngine {
 
     /// Renames an ended container of Covey that still has `name`, as after a boot.
     async fn free_name(&self, name: &str) -> Result<(), EngineError> {
-        let found = self.0.find_container(name).await?;
-        let ended = found.filter(|it| it.label(NODE_LABEL).is_some() && !it.is_running());
-        let Some(ended) = ended else { return Ok(()) };
+        let Some(found) = self.0.find_container(name).await? else { return Ok(()) };
+        if found.label(NODE_LABEL).is_none() || found.is_running() {
+            return Ok(());
+        }
 
-        let path = format!("/containers/{0}/rename?name=covey-ended-{0:.12}", ended.id);
+        let path = format!("/containers/{0}/rename?name=covey-ended-{0:.12}", found.id);
         match self.0.call(Method::POST, &path, None).await {
             Ok(_) | Err(EngineError::Missing(_)) => Ok(()),
-            // The engine renames no container that it is removing, so a later attempt succeeds.
+            // The engine refuses while it is removing the container. This kind of error makes the
+            // caller try again.
             Err(error) => Err(no_response(error)),
         }
     }
@@ -135,6 +146,8 @@ impl ComposeEngine {
         let path = format!("/containers/{}", container.id);
         let description: Value = self.0.get(&format!("{path}/json")).await?;
         let present = field::<i64>(&description, "/HostConfig/PidsLimit").max(0);
+
+        // The remainder drops a fence that is set already, so that this step can be repeated.
         let limit = present % PIDS_FENCE + fence;
         if limit != present {
             let body = json!({ "PidsLimit": limit });
@@ -146,26 +159,31 @@ impl ComposeEngine {
     async fn set_name(&self, container: &OldContainer, name: &str) -> Result<(), EngineError> {
         let path = format!("/containers/{}", container.id);
         let description: Value = self.0.get(&format!("{path}/json")).await?;
-        if field::<String>(&description, "/Name").trim_start_matches('/') != name {
+
+        let current_name: String = field(&description, "/Name");
+        if current_name.trim_start_matches('/') != name {
             self.0.call(Method::POST, &format!("{path}/rename?name={name}"), None).await?;
         }
         Ok(())
     }
 
+    /// Sets the restart policy of a container, unless it never had one.
     async fn set_restart(
         &self,
         container: &OldContainer,
         policy: &str,
         attempts: u32,
     ) -> Result<(), EngineError> {
-        if ["", "no"].contains(&container.restart.0.as_str()) {
+        let (original_policy, _) = &container.restart;
+        if original_policy.is_empty() || original_policy == "no" {
             return Ok(());
         }
 
         let body = json!({ "RestartPolicy": { "Name": policy, "MaximumRetryCount": attempts } });
         let path = format!("/containers/{}/update", container.id);
         match self.0.call(Method::POST, &path, Some(&body)).await {
-            // Podman 4 lacks this request. If a boot starts the container, Covey's does not start.
+            // Podman 4 lacks this request. If a boot then starts the old container, Covey does not
+            // start its own.
             Ok(_) | Err(EngineError::Missing(_)) => Ok(()),
             Err(error) => Err(error),
         }

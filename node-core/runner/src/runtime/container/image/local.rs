@@ -1,4 +1,8 @@
 //! Images that the engine has, and their pins.
+//!
+//! A tag such as `latest` may stand for another image tomorrow. A *pin* fixes the image by its
+//! digest, with which any computer can pull it, and by its id, which also exists for an image that
+//! was built locally.
 
 use covey_types::agent::image::{ImageName, PinnedImage, is_digest};
 use hyper::Method;
@@ -25,21 +29,30 @@ impl LocalImage {
         self.repo_tags.iter().flatten().map(String::as_str)
     }
 
-    /// Returns the digests of the image in the repository of `name`; none if it was built or loaded.
+    /// Returns the image's digests in the repository of `name`; none if it was built or loaded.
     pub(super) fn digests(&self, name: &str) -> Vec<&str> {
+        let wanted = ImageName::parse(name);
+
         let mut digests = Vec::new();
-        for known in self.repo_digests.iter().flatten() {
-            let known = ImageName::parse(known);
+        for reference in self.repo_digests.as_deref().unwrap_or_default() {
+            let known = ImageName::parse(reference);
             // Podman names the images that it has built `localhost/NAME`, and gives them digests.
-            if known.shares_repository(ImageName::parse(name)) && known.registry != "localhost" {
-                digests.extend(known.digest.filter(|digest| is_digest(digest)));
+            if known.registry == "localhost" || !known.shares_repository(wanted) {
+                continue;
+            }
+
+            if let Some(digest) = known.digest
+                && is_digest(digest)
+            {
+                digests.push(digest);
             }
         }
+
         digests
     }
 
-    /// Returns `true` if the engine knows the image in the repository of `name`. A specification may
-    /// pair any name with any id, and must not thereby change the images of other containers.
+    /// Returns `true` if the engine knows the image in the repository of `name`. A specification
+    /// may pair any name with any id, and must not thereby change the images of other containers.
     pub(super) fn belongs_to(&self, name: &str) -> bool {
         !self.digests(name).is_empty() || self.tags().any(|tag| is_of_repository(tag, name))
     }
@@ -53,8 +66,9 @@ impl Engine {
     /// Describes the image with this name or id; `None` if the engine lacks it.
     pub(super) async fn local_image(&self, name: &str) -> Result<Option<LocalImage>, EngineError> {
         match self.get(&format!("/images/{name}/json")).await {
+            Ok(image) => Ok(Some(image)),
             Err(EngineError::Missing(_)) => Ok(None),
-            result => result.map(Some),
+            Err(error) => Err(error),
         }
     }
 
@@ -69,6 +83,7 @@ impl Engine {
                 return Ok(Some(found));
             }
         }
+
         Ok(None)
     }
 
@@ -83,8 +98,9 @@ impl Engine {
             Some(digest) => Some(digest.to_owned()),
             None => self.portable_digest(name, &local.digests(name)).await?,
         };
-        let id = Some(local.id).filter(|id| is_digest(id));
-        Ok(PinnedImage { name: name.to_owned(), digest, id })
+
+        let pinned_id = if is_digest(&local.id) { Some(local.id) } else { None };
+        Ok(PinnedImage { name: name.to_owned(), digest, id: pinned_id })
     }
 
     /// Gives the image `id` a further name.
@@ -94,7 +110,8 @@ impl Engine {
         self.call(Method::POST, &path, None).await.map(drop)
     }
 
-    /// Chooses a digest that stands for all architectures. Podman also lists that of its own one.
+    /// Chooses the digest that stands for all architectures. Podman also lists the digest for this
+    /// computer's architecture alone.
     async fn portable_digest(
         &self,
         name: &str,
@@ -108,16 +125,18 @@ impl Engine {
         for &digest in digests {
             let route = format!("/v4.0.0/libpod/manifests/{registry}/{path}@{digest}/json");
             let manifest: Value = self.get(&route).await.unwrap_or_default();
+            // Only the manifest for all architectures has a list of further manifests.
             if manifest.pointer("/manifests/0").is_some() {
                 return Ok(Some(digest.to_owned()));
             }
         }
+
         Ok(None)
     }
 }
 
 /// Returns the name for a copy of `image` that has another id here. The image stores of Docker
-/// compute ids in different ways, and each architecture has its own.
+/// compute ids in different ways, and each architecture has its own id.
 pub(super) fn copy_alias(image: &PinnedImage) -> Option<String> {
     let id = image.id.as_deref()?.strip_prefix("sha256:")?;
     Some(format!("{}:{ALIAS_PREFIX}{id}", ImageName::parse(&image.name).repository))

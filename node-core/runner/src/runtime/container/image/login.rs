@@ -1,4 +1,7 @@
 //! Logins for registries: from a secret, or from the files that `docker login` writes.
+//!
+//! The engine's API stores no logins, so the node must send one with each pull of a private image.
+//! A login that is stored as a secret of the cluster also works on other computers.
 
 use std::{env, fs, path::PathBuf};
 
@@ -41,17 +44,10 @@ impl RegistryLogin {
     /// Logins in a credential helper are not read.
     #[must_use]
     pub fn of_user(registry: &str) -> Option<Self> {
-        let folder = |variable: &str| env::var_os(variable).map(PathBuf::from);
-        let docker = folder("DOCKER_CONFIG").or_else(|| Some(env::home_dir()?.join(".docker")));
-        let files = [
-            docker.map(|folder| folder.join("config.json")),
-            folder("XDG_RUNTIME_DIR").map(|folder| folder.join("containers/auth.json")),
-            env::home_dir().map(|folder| folder.join(".config/containers/auth.json")),
-        ];
-        files
-            .into_iter()
-            .flatten()
-            .find_map(|file| Self::in_config(&fs::read(file).ok()?, registry))
+        config_files().into_iter().find_map(|file| {
+            let config = fs::read(file).ok()?;
+            Self::in_config(&config, registry)
+        })
     }
 
     /// Returns the value of the secret that stores the login.
@@ -79,10 +75,12 @@ impl RegistryLogin {
         if is_refused { LoginCheck::Refused } else { LoginCheck::Unknown(error) }
     }
 
-    /// Reads a secret. Similar hosts share the name of a secret, so the value has to name `registry`.
+    /// Reads the login for `registry` from the value of a secret.
     pub(super) fn from_secret(value: &SecretValue, registry: &str) -> Option<Self> {
         let login: Self = serde_json::from_str(value.reveal()).ok()?;
-        login.registry.eq_ignore_ascii_case(registry).then_some(login)
+
+        // Similar hosts share the name of a secret, so the login may be for another registry.
+        if login.registry.eq_ignore_ascii_case(registry) { Some(login) } else { None }
     }
 
     /// Returns the value of the engine's header `X-Registry-Auth`.
@@ -95,22 +93,48 @@ impl RegistryLogin {
         format!("Basic {}", STANDARD.encode(format!("{}:{}", self.user, self.password.reveal())))
     }
 
+    /// Returns the login in the form of the engine's API.
     fn for_engine(&self) -> Value {
         let is_hub = self.registry == ImageName::DOCKER_HUB;
         let address = if is_hub { "https://index.docker.io/v1/" } else { &self.registry };
         json!({ "username": self.user, "password": self.password, "serveraddress": address })
     }
 
+    /// Finds the login for `registry` in the content of a file of Docker or Podman.
     fn in_config(config: &[u8], registry: &str) -> Option<Self> {
         let config: Value = serde_json::from_slice(config).ok()?;
-        let mut entries = config.get("auths")?.as_object()?.iter();
-        let (_, entry) = entries.find(|(address, _)| registry_host(address) == registry)?;
+        let entries = config.get("auths")?.as_object()?;
+        let (_, entry) = entries.iter().find(|(address, _)| registry_host(address) == registry)?;
 
-        let pair = String::from_utf8(STANDARD.decode(entry.get("auth")?.as_str()?).ok()?).ok()?;
+        // The field is `USER:PASSWORD` in Base64.
+        let encoded = entry.get("auth")?.as_str()?;
+        let pair = String::from_utf8(STANDARD.decode(encoded).ok()?).ok()?;
         let (user, password) = pair.split_once(':')?;
+
         let password = SecretValue::new(password.to_owned()).ok()?;
         Some(Self { registry: registry.to_owned(), user: user.to_owned(), password })
     }
+}
+
+/// Returns the files in which Docker and Podman store the user's logins, in the order of search.
+fn config_files() -> Vec<PathBuf> {
+    let home = env::home_dir();
+    let mut files = Vec::new();
+
+    if let Some(folder) = env::var_os("DOCKER_CONFIG") {
+        files.push(PathBuf::from(folder).join("config.json"));
+    } else if let Some(home) = &home {
+        files.push(home.join(".docker").join("config.json"));
+    }
+
+    if let Some(folder) = env::var_os("XDG_RUNTIME_DIR") {
+        files.push(PathBuf::from(folder).join("containers/auth.json"));
+    }
+    if let Some(home) = &home {
+        files.push(home.join(".config/containers/auth.json"));
+    }
+
+    files
 }
 
 #[cfg(test)]

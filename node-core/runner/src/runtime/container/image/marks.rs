@@ -1,7 +1,9 @@
 //! Marks of the images that a node has brought into its engine, and the removal of those images.
 //!
-//! A mark is the tag `TAG.covey-NODE-ID` in the repository of the image. It needs no record beside the
-//! engine, and keeps `docker image prune` from taking the way back of an update.
+//! The engine is shared with the computer's user, so the node may remove only its own images. A
+//! *mark* is the tag `TAG.covey-NODE-ID` in the repository of the image. It needs no record outside
+//! the engine. It also keeps `docker image prune` from deleting the previous image of an agent,
+//! which the rollback of an update needs.
 
 use std::collections::BTreeSet;
 
@@ -28,9 +30,9 @@ impl ImageStore {
         &self,
         kept: &BTreeSet<PinnedImage>,
     ) -> Result<BTreeSet<String>, ImageError> {
-        let images = self.engine.all_images().await?.into_iter();
+        let images = self.engine.all_images().await?;
         let mut ids: BTreeSet<String> =
-            images.filter(|image| self.owns(image)).map(|image| image.id).collect();
+            images.into_iter().filter(|image| self.owns(image)).map(|image| image.id).collect();
         if ids.is_empty() {
             return Ok(ids);
         }
@@ -43,6 +45,7 @@ impl ImageStore {
                 ids.remove(&local.id);
             }
         }
+
         Ok(ids)
     }
 
@@ -54,7 +57,8 @@ impl ImageStore {
     pub async fn remove(&self, id: &str) -> Result<(), ImageError> {
         let Some(image) = self.engine.local_image(id).await? else { return Ok(()) };
 
-        // The engine removes the image with its last tag. That is a mark, in case it refuses.
+        // The engine removes the image together with its last tag. The marks go last, so that the
+        // image is still marked if the engine refuses.
         let mut tags: Vec<&str> = image.tags().collect();
         tags.sort_by_key(|tag| tag.contains(SEPARATOR));
         for tag in tags {
@@ -62,17 +66,20 @@ impl ImageStore {
         }
 
         // Podman also knows the image by the digest with which it was pulled.
-        if self.engine.local_image(id).await?.is_some_and(|rest| rest.tags().next().is_none()) {
+        let remaining = self.engine.local_image(id).await?;
+        let is_left_untagged = remaining.is_some_and(|image| image.tags().next().is_none());
+        if is_left_untagged {
             self.engine.remove_tag(id).await?;
         }
         Ok(())
     }
 
-    /// Marks the image `id`, which has arrived as `name`. Without its mark, an image is never removed.
+    /// Marks the image `id`, which has arrived as `name`. An unmarked image is never removed.
     pub(super) async fn mark(&self, id: &str, name: &str) {
         let ImageName { repository, tag, .. } = ImageName::parse(name);
         let short_id = id.trim_start_matches("sha256:").get(..12).unwrap_or_default();
         let mark = format!("{repository}:{tag}{}{short_id}", self.mark_infix());
+
         if let Err(error) = self.engine.add_tag(id, &mark).await {
             tracing::debug!(image = name, %error, "the image has no mark");
         }
@@ -80,46 +87,57 @@ impl ImageStore {
 
     /// Moves the tag of `image` to `local`, so that `docker compose up` would run the same image.
     ///
-    /// A tag moves forward as by a pull. It moves back, as after a failed update, only from an image
-    /// that this node has pulled and that nothing else uses.
+    /// The tag moves forward to a newer image, as it would with a pull. It moves back, as after a
+    /// failed update, only from an image that this node has pulled and that nothing else uses.
     pub(super) async fn align_tag(
         &self,
         image: &PinnedImage,
         local: &LocalImage,
     ) -> Result<(), EngineError> {
-        let tagged = self.engine.local_image(&image.name).await?;
-        let Some(tagged) = tagged.filter(|tagged| tagged.id != local.id) else { return Ok(()) };
+        let Some(tagged) = self.engine.local_image(&image.name).await? else { return Ok(()) };
+        if tagged.id == local.id {
+            return Ok(());
+        }
 
-        let is_update = local.is_newer_than(&tagged)
-            && [local, &tagged].iter().all(|each| !each.digests(&image.name).is_empty());
+        // Only images from a registry have digests.
+        let are_both_pulled =
+            !local.digests(&image.name).is_empty() && !tagged.digests(&image.name).is_empty();
+        let is_update = are_both_pulled && local.is_newer_than(&tagged);
+
+        // An ended container of Covey does not count as a use.
         let is_used = self.containers().await?.iter().any(|container| {
             container.image_id == tagged.id
                 && (container.is_running() || container.label(NODE_LABEL).is_none())
         });
         let is_rollback = self.owns(&tagged) && !is_used && local.belongs_to(&image.name);
+
         if is_update || is_rollback {
             self.engine.add_tag(&local.id, &image.name).await?;
         }
         Ok(())
     }
 
+    /// Returns `true` if this node has marked `image`, and nobody else has given it a name.
     pub(super) fn owns(&self, image: &LocalImage) -> bool {
         has_only_own_tags(&Vec::from_iter(image.tags()), &self.mark_infix())
     }
 
+    /// Returns the text that all marks of this node contain.
     fn mark_infix(&self) -> String {
         format!("{SEPARATOR}{}-", self.node.short())
     }
 }
 
 impl Engine {
-    /// Leaves an image to Compose: its name stands for it, and no node removes it.
+    /// Leaves an image to Compose: points its tag to it, and drops the marks, so that no node
+    /// removes it.
     pub(in crate::runtime::container) async fn hand_over_image(
         &self,
         image: &PinnedImage,
     ) -> Result<(), EngineError> {
-        let missing = || EngineError::Missing(format!("the image {} is missing", image.name));
-        let local = self.find_image(image).await?.ok_or_else(missing)?;
+        let Some(local) = self.find_image(image).await? else {
+            return Err(EngineError::Missing(format!("the image {} is missing", image.name)));
+        };
         if !image.has_tag() {
             // Compose can pull exactly this image again.
             return Ok(());
@@ -130,6 +148,7 @@ impl Engine {
         for mark in marks {
             self.remove_tag(mark).await?;
         }
+
         Ok(())
     }
 
@@ -144,16 +163,22 @@ impl Engine {
 
 /// Returns `true` if an image has a mark with `infix`, and no name that the node has not given it.
 fn has_only_own_tags(tags: &[&str], infix: &str) -> bool {
-    let pulled: Vec<&str> = tags.iter().filter_map(|tag| Some(tag.split_once(infix)?.0)).collect();
-    let is_own = |name: &&str| {
+    // Each mark begins with the name under which the node has pulled the image.
+    let pulled_names: Vec<&str> =
+        tags.iter().filter_map(|tag| tag.split_once(infix)).map(|(name, _)| name).collect();
+    if pulled_names.is_empty() {
+        return false;
+    }
+
+    tags.iter().all(|name| {
         let ImageName { tag, digest, .. } = ImageName::parse(name);
-        let is_same = |own: &&str| is_of_repository(own, name) && ImageName::parse(own).tag == tag;
-        digest.is_some()
-            || tag.contains(infix)
-            || tag.starts_with(ALIAS_PREFIX)
-            || pulled.iter().any(is_same)
-    };
-    !pulled.is_empty() && tags.iter().all(is_own)
+        let is_mark_or_alias = tag.contains(infix) || tag.starts_with(ALIAS_PREFIX);
+        let is_pulled_name = pulled_names
+            .iter()
+            .any(|pulled| is_of_repository(pulled, name) && ImageName::parse(pulled).tag == tag);
+
+        digest.is_some() || is_mark_or_alias || is_pulled_name
+    })
 }
 
 #[cfg(test)]

@@ -1,4 +1,8 @@
 //! Pulls of images, with their progress and their errors.
+//!
+//! The engine (Docker or Podman) does the download, and reports on it in a stream of JSON lines.
+//! This module sums these lines up for the log of the agent, and tells an unreachable registry from
+//! a registry that refuses the pull.
 
 use std::{collections::BTreeMap, time::Duration};
 
@@ -16,8 +20,8 @@ use crate::{
     runtime::container::engine::{Engine, EngineError, no_response},
 };
 
-/// Time without a byte after which a pull or a copy is given up. An engine on a memory card is silent
-/// for minutes while it packs or unpacks a large image.
+/// Time without a byte after which a pull or a copy is given up. An engine on a memory card is
+/// silent for minutes while it packs or unpacks a large image.
 pub(super) const STALL_TIMEOUT: Duration = Duration::from_mins(15);
 
 /// Substrings of the errors of a pull that has not reached its registry, or only a proxy before it.
@@ -34,12 +38,21 @@ const CONNECTION_FAILURES: [&str; 10] = [
     "Gateway Time",
 ];
 
-/// Progress of a pull: received and total bytes of each layer.
+/// Progress of a pull.
 #[derive(Debug, Default)]
-struct PullProgress(BTreeMap<String, (u64, u64)>);
+struct PullProgress {
+    /// Layers whose download has begun, by id.
+    layers: BTreeMap<String, LayerProgress>,
+}
+
+#[derive(Debug)]
+struct LayerProgress {
+    received_bytes: u64,
+    total_bytes: u64,
+}
 
 impl Engine {
-    /// Sends a request for which the engine asks a registry.
+    /// Sends a request that makes the engine contact a registry, with the login for that registry.
     pub(super) async fn request_with_login(
         &self,
         method: Method,
@@ -50,11 +63,14 @@ impl Engine {
         if let Some(login) = login {
             request = request.header("X-Registry-Auth", login.engine_header());
         }
+
         let response = timeout(STALL_TIMEOUT, self.exchange(request, Empty::<Bytes>::new()));
         response.await.map_err(no_response)?
     }
 
-    /// Pulls an image, also if the engine has one of that name. One line of `log` shows the progress.
+    /// Pulls an image, even if the engine already has an image of that name.
+    ///
+    /// The progress is shown in a single line of `log`.
     pub(in crate::runtime::container) async fn pull(
         &self,
         image: &str,
@@ -67,6 +83,7 @@ impl Engine {
             }
         };
         show(format!("pulling the image {image}"));
+
         let path = format!("/images/create?fromImage={}", with_tag(image));
         let mut body = match self.request_with_login(Method::POST, &path, login).await {
             Err(EngineError::Missing(error) | EngineError::Reported(error)) => {
@@ -74,21 +91,27 @@ impl Engine {
             }
             response => response?.into_body(),
         };
+
         let mut progress = PullProgress::default();
         let mut buffer = Vec::new();
         while let Some(frame) = timeout(STALL_TIMEOUT, body.frame()).await.map_err(no_response)? {
             let Ok(bytes) = frame.map_err(no_response)?.into_data() else { continue };
             buffer.extend_from_slice(&bytes);
+
+            // A frame can end in the middle of a line, which then stays in the buffer.
             while let Some(end) = buffer.iter().position(|byte| *byte == b'\n') {
                 let line: Vec<u8> = buffer.drain(..=end).collect();
                 if let Err(error) = progress.add(&line) {
                     return Err(pull_error(image, &error));
                 }
             }
-            if let (received, total @ 1..) = progress.mib() {
+
+            let (received, total) = progress.mib();
+            if total > 0 {
                 show(format!("pulling the image {image}: {received} of {total} MiB"));
             }
         }
+
         if let Some(log) = log {
             log.write(LogStream::Host, format!("pulled the image {image}"));
         }
@@ -96,15 +119,20 @@ impl Engine {
     }
 }
 
-/// Words the `error` of a pull. Only a pull that has reached the registry counts against its limits.
+/// Turns the engine's `error` into a message for the user.
+///
+/// A refusal has its own wording, because only a pull that has reached the registry counts against
+/// the registry's rate limits.
 fn pull_error(image: &str, error: &str) -> EngineError {
     let is_unreachable = CONNECTION_FAILURES.iter().any(|failure| error.contains(failure));
-    EngineError::Reported(if is_unreachable {
+    let message = if is_unreachable {
         format!("the registry of the image {image} cannot be reached: {error}")
     } else {
         let advice = login_advice(image, error);
         format!("the image {image} {}{advice}: {error}", StartFailure::REFUSED_PULL)
-    })
+    };
+
+    EngineError::Reported(message)
 }
 
 /// Returns a remark for an `error` that a login may cure; empty for other errors.
@@ -112,6 +140,7 @@ pub(super) fn login_advice(image: &str, error: &str) -> String {
     if !["unauthorized", "denied", "no basic auth"].iter().any(|word| error.contains(word)) {
         return String::new();
     }
+
     format!(
         " (if it is private, run `covey registry login {}`; Covey doesn't read Docker's credential \
          helpers)",
@@ -121,32 +150,36 @@ pub(super) fn login_advice(image: &str, error: &str) -> String {
 
 /// Adds the default tag to a name without tag and digest, for which Docker would pull every tag.
 fn with_tag(image: &str) -> String {
+    // Only the last segment counts, because an earlier colon belongs to the registry's port.
     let is_exact = image.rsplit('/').next().is_some_and(|name| name.contains([':', '@']));
     if is_exact { image.to_owned() } else { format!("{image}:latest") }
 }
 
 impl PullProgress {
-    /// Reads a line of the engine; returns the error that the line reports.
+    /// Records one line of the engine's response. Fails if the line reports an error.
     fn add(&mut self, line: &[u8]) -> Result<(), String> {
         let Ok(line) = serde_json::from_slice::<Value>(line) else { return Ok(()) };
-        let text = |field: &str| line.get(field).and_then(Value::as_str);
-        if let Some(error) = text("error") {
+        if let Some(error) = line.get("error").and_then(Value::as_str) {
             return Err(error.to_owned());
         }
-        let number = |field: &str| line.get("progressDetail")?.get(field)?.as_u64();
-        if text("status") == Some("Downloading")
-            && let (Some(layer), Some(received), Some(total)) =
-                (text("id"), number("current"), number("total"))
+
+        let is_download = line.get("status").and_then(Value::as_str) == Some("Downloading");
+        if is_download
+            && let Some(id) = line.get("id").and_then(Value::as_str)
+            && let Some(detail) = line.get("progressDetail")
+            && let Some(received_bytes) = detail.get("current").and_then(Value::as_u64)
+            && let Some(total_bytes) = detail.get("total").and_then(Value::as_u64)
         {
-            self.0.insert(layer.to_owned(), (received, total));
+            self.layers.insert(id.to_owned(), LayerProgress { received_bytes, total_bytes });
         }
         Ok(())
     }
 
     /// Returns the received and total MiB of all layers.
     fn mib(&self) -> (u64, u64) {
-        let sum = |select: fn(&(u64, u64)) -> u64| self.0.values().map(select).sum::<u64>() >> 20;
-        (sum(|layer| layer.0), sum(|layer| layer.1))
+        let received: u64 = self.layers.values().map(|layer| layer.received_bytes).sum();
+        let total: u64 = self.layers.values().map(|layer| layer.total_bytes).sum();
+        (received >> 20, total >> 20)
     }
 }
 

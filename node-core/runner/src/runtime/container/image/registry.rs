@@ -1,6 +1,7 @@
-//! The digest that a name has in its registry, found without a pull.
+//! Look-up of the digest that an image name has in its registry, without a pull.
 //!
-//! Docker has a request for that. For Podman the node asks the registry itself, as the OCI
+//! The digest tells whether an image can be pulled, and whether its tag has moved to a newer image.
+//! Docker has a request for the look-up. For Podman the node asks the registry itself, as the OCI
 //! distribution specification describes under "Checking if content exists in the registry".
 
 use std::{error::Error, time::Duration};
@@ -20,10 +21,12 @@ use crate::{
     runtime::container::engine::{Engine, EngineError, read},
 };
 
-/// Timeout of a look-up. An unreachable registry shows after the timeouts of DNS.
+/// Timeout of a look-up. It is long because DNS has to time out before a registry is known to be
+/// unreachable.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(30);
 /// Maximum size of the response with a token, in bytes: a token has a few thousand.
 const MAX_TOKEN_LEN: usize = 64 << 10;
+/// Media types of the manifests that a look-up accepts.
 const MANIFEST_TYPES: &str = "application/vnd.oci.image.index.v1+json, \
     application/vnd.oci.image.manifest.v1+json, \
     application/vnd.docker.distribution.manifest.list.v2+json, \
@@ -46,8 +49,10 @@ impl Engine {
         }
     }
 
+    /// Asks for the digest of `image`, without a timeout and without validating the answer.
     async fn look_up(&self, image: &str, login: Option<&RegistryLogin>) -> LookupResult<String> {
-        if self.podman_version().await?.is_none() {
+        let is_docker = self.podman_version().await?.is_none();
+        if is_docker {
             let path = format!("/distribution/{image}/json");
             let response = self.request_with_login(Method::GET, &path, login).await?;
             let description: Value = serde_json::from_slice(&read(response).await?)?;
@@ -71,23 +76,26 @@ impl Engine {
 }
 
 fn manifest_url(scheme: &str, name: ImageName<'_>) -> String {
+    // Docker Hub serves its API from another host, and keeps official images under `library/`.
     let is_hub = name.registry == ImageName::DOCKER_HUB;
     let host = if is_hub { "registry-1.docker.io" } else { name.registry };
     let namespace = if is_hub && !name.path.contains('/') { "library/" } else { "" };
+
     let version = name.digest.unwrap_or(name.tag);
     format!("{scheme}://{host}/v2/{namespace}{}/manifests/{version}", name.path)
 }
 
+/// Returns the digest of the manifest at `url`, and logs in if the registry asks for it.
 async fn manifest_digest(url: &str, login: Option<&RegistryLogin>) -> LookupResult<String> {
     let mut headers = HeaderMap::from_iter([(ACCEPT, HeaderValue::from_static(MANIFEST_TYPES))]);
-    let head = |headers| http_client::send(Method::HEAD, url, headers, Body::default());
+    let mut response =
+        http_client::send(Method::HEAD, url, headers.clone(), Body::default()).await?;
 
-    let mut response = head(headers.clone()).await?;
     let challenge = response.headers().get(WWW_AUTHENTICATE).cloned();
     if let Some(challenge) = challenge {
         let authorization = authorize(url, challenge.to_str()?, login).await?;
         headers.extend(authorization);
-        response = head(headers).await?;
+        response = http_client::send(Method::HEAD, url, headers, Body::default()).await?;
     }
 
     match (response.status(), response.headers().get("docker-content-digest")) {
@@ -98,6 +106,9 @@ async fn manifest_digest(url: &str, login: Option<&RegistryLogin>) -> LookupResu
 }
 
 /// Returns the header that answers the `challenge` of the registry at `url`.
+///
+/// For a `Bearer` challenge, the login is exchanged for a token. Other challenges get the login
+/// itself.
 async fn authorize(
     url: &str,
     challenge: &str,
@@ -107,6 +118,7 @@ async fn authorize(
     if let Some(login) = login {
         headers.insert(AUTHORIZATION, HeaderValue::try_from(login.basic_header())?);
     }
+
     let Some(token_url) = token_url(challenge) else { return Ok(headers) };
     if url.starts_with("https:") && token_url.scheme() != "https" {
         return Err("the registry asks for a login without TLS".into());
@@ -115,6 +127,7 @@ async fn authorize(
     let (_, body) = http_client::get(token_url.as_str(), headers, MAX_TOKEN_LEN).await?;
     let body: Value = serde_json::from_slice(&body).unwrap_or_default();
     let token = body.get("token").or_else(|| body.get("access_token")).and_then(Value::as_str);
+
     let header = HeaderValue::try_from(format!("Bearer {}", token.ok_or("unauthorized")?))?;
     Ok(HeaderMap::from_iter([(AUTHORIZATION, header)]))
 }
@@ -122,10 +135,22 @@ async fn authorize(
 /// Returns the URL at which a `Bearer` challenge offers a token; `None` for other challenges.
 fn token_url(challenge: &str) -> Option<Url> {
     let parameters = challenge.strip_prefix("Bearer ")?;
-    let value = |key: &str| parameters.split_once(&format!("{key}=\""))?.1.split('"').next();
+    let realm = quoted_parameter(parameters, "realm")?;
 
-    let query = ["service", "scope"].into_iter().filter_map(|key| Some((key, value(key)?)));
-    Url::parse_with_params(value("realm")?, query).ok()
+    let mut query = Vec::new();
+    for key in ["service", "scope"] {
+        if let Some(value) = quoted_parameter(parameters, key) {
+            query.push((key, value));
+        }
+    }
+
+    Url::parse_with_params(realm, query).ok()
+}
+
+/// Returns the value of `key="value"` in the parameters of a challenge.
+fn quoted_parameter<'a>(parameters: &'a str, key: &str) -> Option<&'a str> {
+    let (_, rest) = parameters.split_once(&format!("{key}=\""))?;
+    rest.split('"').next()
 }
 
 #[cfg(test)]

@@ -1,11 +1,14 @@
-//! Source from which the engine would get an image, found without a pull.
+//! Finds out where the engine would get an image from, without pulling it.
+//!
+//! The `preflight` checks use the answer to report a missing image as an unmet requirement of an
+//! agent on this computer.
 
 use covey_types::agent::image::{ImageName, PinnedImage};
 
 use super::RegistryLogin;
 use crate::runtime::container::engine::{Engine, EngineError};
 
-/// Place at which an image is available to this computer.
+/// Source from which an image is available to this computer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ImageSource {
     /// No engine runs here.
@@ -20,8 +23,8 @@ pub(crate) enum ImageSource {
     Unknown,
 }
 
-/// Substrings of the errors after which a pull fails too: the error codes of the OCI distribution
-/// specification in words, and the failures to connect of Docker and of this node.
+/// Substrings of the look-up errors that mean that a pull would fail too: the error codes of the
+/// OCI distribution specification in words, and the connection errors of Docker and of this node.
 const PULL_FAILURES: [&str; 9] = [
     "manifest unknown",
     "name unknown",
@@ -34,7 +37,7 @@ const PULL_FAILURES: [&str; 9] = [
     "no connection to the server",
 ];
 
-/// Asks the engine for an image, and through the engine its registry.
+/// Looks for an image in the engine first, and then in its registry.
 pub(crate) async fn locate_image(image: &PinnedImage) -> ImageSource {
     let Ok(engine) = Engine::find().await else { return ImageSource::NoEngine };
     match engine.find_image(image).await {
@@ -52,6 +55,7 @@ pub(crate) async fn locate_image(image: &PinnedImage) -> ImageSource {
     }
 }
 
+/// Returns `true` if the `error` of a look-up proves that a pull would fail.
 fn is_pull_failure(error: &EngineError) -> bool {
     match error {
         EngineError::Missing(text) | EngineError::Reported(text) => {

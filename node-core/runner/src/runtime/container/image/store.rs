@@ -1,4 +1,8 @@
-//! The images of one node in its engine.
+//! The images of one node in its engine (Docker or Podman).
+//!
+//! A tag such as `postgres:16` can move to another image at any time. A *pin* adds a digest or an
+//! image id to the name, so that a service keeps running the same image. [`ImageStore`] pulls the
+//! pinned images before a start, finds the pins of running containers, and looks for newer images.
 
 use std::{collections::BTreeMap, fmt::Display, sync::Arc};
 
@@ -36,12 +40,13 @@ pub struct ImageStore {
 #[error("{0}")]
 pub struct ImageError(String);
 
-/// Container, as the user of an image.
+/// Entry of the engine's list of containers, reduced to what shows that an image is in use.
 #[derive(Debug, Deserialize)]
 #[serde(rename_all = "PascalCase")]
 pub(super) struct ImageUser {
     #[serde(rename = "ImageID")]
     pub(super) image_id: String,
+    /// Time of creation, in seconds since 1970.
     created: i64,
     state: String,
     labels: Option<BTreeMap<String, String>>,
@@ -49,7 +54,7 @@ pub(super) struct ImageUser {
 
 /// Newest image under a tag.
 enum NewestImage {
-    /// The image that the service has.
+    /// The image that the service already has.
     Present,
     /// Image with this id, which a person has built or pulled on this computer.
     Local(String),
@@ -71,8 +76,11 @@ impl ImageStore {
         Ok(Self { log, ..Self::new(engine, programs) })
     }
 
-    /// Pulls the missing images of a project. Returns the project with pins that this engine knows,
-    /// because an image that came from another engine has no digest.
+    /// Pulls the missing images of a project, and returns the project with pins that this engine
+    /// knows.
+    ///
+    /// The original pins may not work here, because an image loses its digest when it is copied
+    /// from another engine.
     pub(in crate::runtime::container) async fn resolve(
         mut self,
         project: &Project,
@@ -80,6 +88,7 @@ impl ImageStore {
     ) -> Result<Project, EngineError> {
         self.log = Some(log.clone());
         let mut project = project.clone();
+
         for service in project.services.values_mut() {
             let image = service.pinned_image();
             if service.never_pull
@@ -102,14 +111,17 @@ impl ImageStore {
             {
                 tracing::debug!(image = image.name, %error, "the tag stays with another image");
             }
+
+            // The service keeps its digest only if this engine knows the image by that digest.
             let digests = local.digests(&image.name);
             service.digest = image.digest.filter(|digest| digests.contains(&digest.as_str()));
             service.image_id = Some(local.id);
         }
+
         Ok(project)
     }
 
-    /// Returns `true` if the engine has an image.
+    /// Returns `true` if the engine has `image`.
     ///
     /// # Errors
     ///
@@ -128,9 +140,10 @@ impl ImageStore {
         Ok(())
     }
 
-    /// Returns the images of the instance `agent` with the pins of those that its containers run.
+    /// Returns the image of each service of the instance `agent`, pinned to the running image.
     ///
-    /// A single container gets a pin only from a registry, so that it follows each local build.
+    /// A standalone container is pinned only to an image from a registry, so that it still follows
+    /// each new local build.
     ///
     /// # Errors
     ///
@@ -151,9 +164,13 @@ impl ImageStore {
         let mut images = ServiceImages::new();
         for (name, service) in &project.services {
             let mut image = service.pinned_image();
-            let container =
-                containers.iter().rfind(|each| each.label("covey.service") == Some(name.as_str()));
-            if let Some(container) = container.filter(|_| image.id.is_none()) {
+            let newest_container = containers
+                .iter()
+                .rfind(|container| container.label("covey.service") == Some(name.as_str()));
+
+            if image.id.is_none()
+                && let Some(container) = newest_container
+            {
                 let mut pin = self.engine.pin_of(&image.name, &container.image_id).await?;
                 pin.digest = image.digest.clone().or(pin.digest);
                 if !project.standalone || self.is_in_registry(&pin).await {
@@ -171,13 +188,14 @@ impl ImageStore {
     ///
     /// The registry is unreachable, or refuses.
     pub async fn newer(&self, image: &PinnedImage) -> Result<Option<String>, ImageError> {
-        Ok(match self.newest(image).await? {
-            NewestImage::Present => None,
+        match self.newest(image).await? {
+            NewestImage::Present => Ok(None),
             NewestImage::Local(id) => {
-                self.engine.pin_of(&image.name, &id).await?.hash().map(str::to_owned)
+                let pin = self.engine.pin_of(&image.name, &id).await?;
+                Ok(pin.hash().map(str::to_owned))
             }
-            NewestImage::Remote(digest) => Some(digest),
-        })
+            NewestImage::Remote(digest) => Ok(Some(digest)),
+        }
     }
 
     /// Gets the newest image under the tag of `image`. Returns its pin; `None` if it is the same.
@@ -187,7 +205,8 @@ impl ImageStore {
     /// The pull fails.
     pub async fn pull_newer(&self, image: &PinnedImage) -> Result<Option<PinnedImage>, ImageError> {
         let name = &image.name;
-        let present = self.engine.find_image(image).await?.map(|local| local.id);
+        let present_id = self.engine.find_image(image).await?.map(|local| local.id);
+
         let pin = match self.newest(image).await {
             Ok(NewestImage::Present) => return Ok(None),
             Ok(NewestImage::Local(id)) => self.engine.pin_of(name, &id).await?,
@@ -196,21 +215,28 @@ impl ImageStore {
                 self.engine.add_tag(&pulled.id, name).await?;
                 PinnedImage { name: name.clone(), digest: Some(digest), id: Some(pulled.id) }
             }
-            // A pull may still succeed, as through a mirror.
-            Err(_) => self.engine.pin_of(name, &self.pull(name, name).await?.id).await?,
+            // A pull may still succeed, for example through a mirror.
+            Err(_) => {
+                tracing::debug!(image = %name, "digest look-up failed, pulling by tag");
+                let pulled = self.pull(name, name).await?;
+                self.engine.pin_of(name, &pulled.id).await?
+            }
         };
-        Ok((pin.id != present).then_some(pin))
+
+        if pin.id == present_id { Ok(None) } else { Ok(Some(pin)) }
     }
 
     pub(super) async fn containers(&self) -> Result<Vec<ImageUser>, EngineError> {
         self.engine.containers(None).await
     }
 
+    /// Finds the newest image under the tag of `image`, in the engine or in the registry.
     async fn newest(&self, image: &PinnedImage) -> Result<NewestImage, ImageError> {
         let name = &image.name;
         let present = self.engine.find_image(image).await?;
         let tagged = self.engine.local_image(name).await?;
-        let is_built = match &tagged {
+
+        let is_local_build = match &tagged {
             Some(tagged) if tagged.digests(name).is_empty() => {
                 image.digest.is_none()
                     || present.as_ref().is_some_and(|old| tagged.is_newer_than(old))
@@ -218,21 +244,25 @@ impl ImageStore {
             Some(_) => false,
             None => image.remote_reference().is_none(),
         };
-        let local = tagged.filter(|new| present.as_ref().is_none_or(|old| new.is_newer_than(old)));
-        let local = local.map(|local| NewestImage::Local(local.id));
+        let newer_local = tagged
+            .filter(|new| present.as_ref().is_none_or(|old| new.is_newer_than(old)))
+            .map(|new| NewestImage::Local(new.id));
 
-        // In a registry, the name of a local build may belong to a stranger.
-        if is_built {
-            return Ok(local.unwrap_or(NewestImage::Present));
+        // The registry is not asked about a local build, whose name may belong to a stranger there.
+        if is_local_build {
+            return Ok(newer_local.unwrap_or(NewestImage::Present));
         }
+
         match self.newest_in_registry(image, present.as_ref()).await {
             Ok(newest) => Ok(newest),
-            Err(error) => local.ok_or_else(|| {
-                ImageError(format!("{name}{}: {error}", login_advice(name, &error.to_string())))
+            Err(error) => newer_local.ok_or_else(|| {
+                let advice = login_advice(name, &error.to_string());
+                ImageError(format!("{name}{advice}: {error}"))
             }),
         }
     }
 
+    /// Compares the registry's image under the tag of `image` with the engine's copy, `present`.
     async fn newest_in_registry(
         &self,
         image: &PinnedImage,
@@ -254,6 +284,7 @@ impl ImageStore {
                  you have built it yourself",
             ));
         }
+
         Ok(NewestImage::Remote(digest))
     }
 
@@ -261,17 +292,23 @@ impl ImageStore {
         if let Some(local) = self.engine.find_image(image).await? {
             return Ok(local);
         }
-        let missing = || EngineError::Missing(ImageError::missing(image).0);
-        self.pull(&image.remote_reference().ok_or_else(missing)?, &image.name).await
+
+        let Some(source) = image.remote_reference() else {
+            let ImageError(message) = ImageError::missing(image);
+            return Err(EngineError::Missing(message));
+        };
+        self.pull(&source, &image.name).await
     }
 
     /// Pulls `source`, and marks the image as `name` unless the engine had it before.
+    ///
+    /// The mark allows the node to remove the image later.
     async fn pull(&self, source: &str, name: &str) -> Result<LocalImage, EngineError> {
-        let known = self.engine.all_images().await?;
+        let earlier_images = self.engine.all_images().await?;
         self.engine.pull(source, self.login(name).await.as_ref(), self.log.as_ref()).await?;
 
         let pulled: LocalImage = self.engine.get(&format!("/images/{source}/json")).await?;
-        if known.iter().all(|known| known.id != pulled.id) {
+        if earlier_images.iter().all(|earlier| earlier.id != pulled.id) {
             self.mark(&pulled.id, name).await;
         }
         Ok(pulled)
@@ -282,12 +319,16 @@ impl ImageStore {
         self.engine.remote_digest(&source, self.login(&source).await.as_ref()).await.is_ok()
     }
 
+    /// Returns the login for the registry of `image`: from the secrets of the cluster, or else from
+    /// the user of this computer.
     async fn login(&self, image: &str) -> Option<RegistryLogin> {
         let registry = ImageName::parse(image).registry;
         let secrets = self.api.secrets(vec![login_secret(registry)?]).await.unwrap_or_default();
-        let stored =
-            secrets.first().and_then(|(_, value)| RegistryLogin::from_secret(value, registry));
-        stored.or_else(|| RegistryLogin::of_user(registry))
+
+        secrets
+            .first()
+            .and_then(|(_, value)| RegistryLogin::from_secret(value, registry))
+            .or_else(|| RegistryLogin::of_user(registry))
     }
 }
 
@@ -309,7 +350,7 @@ impl ImageError {
     pub(super) fn missing(image: &PinnedImage) -> Self {
         Self(format!(
             "the build of {} that the stack runs is in no registry, and not on this computer; \
-             `covey agent pull` changes to a new build",
+             `covey pull` changes to a new build",
             image.name
         ))
     }

@@ -1,5 +1,7 @@
-//! Copies of images between engines, as by `docker save` and `docker load`. No copy touches a file of
-//! the node.
+//! Copies of images between the engines of two members, like `docker save` and `docker load`.
+//!
+//! The archive is streamed out of one engine and into the other, so neither node writes it to a
+//! file.
 
 use std::io;
 
@@ -30,8 +32,9 @@ impl ImageStore {
         image: &PinnedImage,
         mut archive: impl AsyncWrite + Unpin + Send,
     ) -> Result<(), ImageError> {
-        let local = self.engine.find_image(image).await?;
-        let local = local.ok_or_else(|| ImageError::missing(image))?;
+        let Some(local) = self.engine.find_image(image).await? else {
+            return Err(ImageError::missing(image));
+        };
         let path = format!("/images/{}/get", local.id);
 
         let mut body = self.engine.request(Method::GET, &path, None).await?.into_body();
@@ -39,6 +42,7 @@ impl ImageStore {
             let Ok(bytes) = frame.map_err(no_response)?.into_data() else { continue };
             archive.write_all(&bytes).await.map_err(ImageError::new)?;
         }
+
         archive.shutdown().await.map_err(ImageError::new)
     }
 
@@ -52,7 +56,8 @@ impl ImageStore {
         image: &PinnedImage,
         archive: impl AsyncRead + Unpin + Send + 'static,
     ) -> Result<(), ImageError> {
-        let known = self.engine.all_images().await?;
+        let earlier_images = self.engine.all_images().await?;
+
         let request =
             Request::post("/images/load?quiet=1").header(CONTENT_TYPE, "application/x-tar");
         let body = StreamBody::new(Box::pin(stream::try_unfold(archive, read_frame)));
@@ -60,20 +65,30 @@ impl ImageStore {
 
         let report = String::from_utf8_lossy(&report);
         let id = loaded_id(&report).ok_or_else(|| ImageError::new(report.trim()))?;
-        if known.iter().all(|known| known.id != id) {
+
+        // The mark allows the node to remove the image later, so only a new image gets it.
+        if earlier_images.iter().all(|earlier| earlier.id != id) {
             self.mark(id, &image.name).await;
         }
-        if let Some(alias) = copy_alias(image).filter(|_| image.id.as_deref() != Some(id)) {
+
+        // Engines compute ids in different ways. The alias links the pinned id to the local one.
+        let has_other_id = image.id.as_deref() != Some(id);
+        if has_other_id && let Some(alias) = copy_alias(image) {
             self.engine.add_tag(id, &alias).await?;
         }
         Ok(())
     }
 }
 
+/// Reads the next chunk of `archive`, and hands the reader back; `None` at the end of the archive.
 async fn read_frame<R: AsyncRead + Unpin>(mut archive: R) -> io::Result<Option<(Frame<Bytes>, R)>> {
     let mut chunk = Vec::with_capacity(CHUNK_LEN);
     let length = timeout(STALL_TIMEOUT, archive.read_buf(&mut chunk)).await??;
-    Ok((length > 0).then(|| (Frame::data(chunk.into()), archive)))
+    if length == 0 {
+        return Ok(None);
+    }
+
+    Ok(Some((Frame::data(chunk.into()), archive)))
 }
 
 /// Returns the id in `Loaded image ID: sha256:…` of Docker, or `Loaded image: sha256:…` of Podman.

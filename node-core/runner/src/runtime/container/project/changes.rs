@@ -1,4 +1,8 @@
-//! Comparison of running containers with a specification: the services that keep running.
+//! Decides which containers of a stack keep running when a new instance starts.
+//!
+//! The previous instance leaves a record with its specification and its containers. The new
+//! instance compares that record with its own specification, service by service, and replaces only
+//! the containers that differ.
 
 use std::collections::BTreeSet;
 
@@ -14,19 +18,24 @@ use crate::runtime::{
     stack_table::{Halt, StackRecord},
 };
 
-/// Returns `true` if an instance of `spec` can take over the containers of `record`. Other mounts
-/// in the data folder need a stop of all services, because only a closed folder may be rearranged.
+/// Returns `true` if an instance of `spec` can take over the containers of `record`.
+///
+/// If the mounts in the data folder have changed, all services must stop, because only a closed
+/// folder may be rearranged.
 pub(crate) fn can_attach(record: &StackRecord, spec: &AgentSpec) -> bool {
     let (Some(old), Runtime::Project(new)) = (record.project(), &spec.runtime) else {
         return false;
     };
+
     spec.outlives_node()
         && record.spec.data == spec.data
-        && (old.home, old.data_roots()) == (new.home, new.data_roots())
+        && old.home == new.home
+        && old.data_roots() == new.data_roots()
 }
 
-/// Returns the services whose containers have the settings of `spec`. `project` is its project,
-/// with the names under which the engine knows the images.
+/// Returns the services whose containers already have the settings of `spec`.
+///
+/// `project` is the project of `spec`, with the names under which the engine knows the images.
 pub(super) async fn unchanged(
     engine: &Engine,
     record: &StackRecord,
@@ -41,15 +50,19 @@ pub(super) async fn unchanged(
             continue;
         }
 
-        // A first digest usually names the image that runs, but may be that of an update.
+        // When a service is first pinned, the digest usually names the image that already runs.
+        // It may also name an update, so the engine is asked.
         let has_image = old.runtime.images() == new.runtime.images()
             || is_image(engine, service, &entry.image).await?;
+
         let container = engine.find_container(&entry.id).await?;
-        let is_due = entry.halt.is_none() && container.is_some_and(|it| it.started_ns().is_none());
-        if has_image && !is_due {
+        let awaits_first_start =
+            entry.halt.is_none() && container.is_some_and(|it| it.started_ns().is_none());
+        if has_image && !awaits_first_start {
             names.insert(name.clone());
         }
     }
+
     Ok(names)
 }
 
@@ -61,15 +74,18 @@ pub(super) fn narrow_for_update(
     project: &Project,
     secrets: &[(SecretName, SecretValue)],
 ) {
+    // In the order of the start, a service is decided after the services that it shares with.
     for name in project.stages().concat() {
-        let is_kept = project.services.get(name).zip(record.services.get(name)).is_some_and(
-            |(service, entry)| {
-                entry.secrets == hash_secrets(service, secrets)
-                    && entry.halt.is_none_or(|halt| halt == Halt::Stopped)
-                    && shared_services(service).all(|other| kept.contains(other))
-            },
-        );
-        if !is_kept {
+        let (Some(service), Some(entry)) = (project.services.get(name), record.services.get(name))
+        else {
+            kept.remove(name);
+            continue;
+        };
+
+        let has_other_secrets = entry.secrets != hash_secrets(service, secrets);
+        let has_ended = entry.halt.is_some_and(|halt| halt != Halt::Stopped);
+        let shares_replaced = shared_services(service).any(|other| !kept.contains(other));
+        if has_other_secrets || has_ended || shares_replaced {
             kept.remove(name);
         }
     }
@@ -77,8 +93,11 @@ pub(super) fn narrow_for_update(
 
 /// Iterates over the services whose network, memory or processes a service shares.
 pub(super) fn shared_services(service: &ProjectService) -> impl Iterator<Item = &str> {
-    let options = service.options.values().filter_map(|it| it.as_str()?.strip_prefix("service:"));
-    options.chain(service.network.owner())
+    service
+        .options
+        .values()
+        .filter_map(|option| option.as_str()?.strip_prefix("service:"))
+        .chain(service.network.owner())
 }
 
 /// Returns the hash of the values of those `secrets` that a service gets.
@@ -86,6 +105,7 @@ pub(super) fn hash_secrets(
     service: &ProjectService,
     secrets: &[(SecretName, SecretValue)],
 ) -> String {
+    // A project with only this service lists exactly the secrets that the service uses.
     let services = [(String::new(), service.clone())].into();
     let alone = Project { services, ..Project::default() };
 
@@ -96,25 +116,33 @@ pub(super) fn hash_secrets(
     hasher.finalize().to_string()
 }
 
+/// Returns `true` if the image that `service` names has the id `id` in the engine.
 async fn is_image(
     engine: &Engine,
     service: &ProjectService,
     id: &str,
 ) -> Result<bool, EngineError> {
     match engine.get::<Value>(&format!("/images/{}/json", service.image_reference())).await {
-        Ok(image) => Ok(image.get("Id").and_then(Value::as_str).is_some_and(|it| it.ends_with(id))),
+        Ok(image) => {
+            let found_id = image.get("Id").and_then(Value::as_str);
+            Ok(found_id.is_some_and(|found_id| found_id.ends_with(id)))
+        }
         Err(EngineError::Missing(_)) => Ok(false),
         Err(error) => Err(error),
     }
 }
 
-/// Returns a specification without the parts that do not concern the container of one service.
+/// Reduces a specification to the parts that concern the container of the service `name`.
 fn reduced(spec: &AgentSpec, name: &str) -> AgentSpec {
     let mut spec = spec.clone();
     let Runtime::Project(project) = &mut spec.runtime else { return spec };
-    project.services.retain(|other, _| other == name);
-    project.services.values_mut().for_each(|service| service.depends_on.clear());
 
+    project.services.retain(|other, _| other == name);
+    for service in project.services.values_mut() {
+        service.depends_on.clear();
+    }
+
+    // Only the mounts, networks and ports that the remaining service uses are kept.
     let alone = project.clone();
     let sources = alone.mount_sources();
     project.mounts.retain(|source, _| sources.contains(source.as_str()));
@@ -122,8 +150,8 @@ fn reduced(spec: &AgentSpec, name: &str) -> AgentSpec {
     project
         .networks
         .retain(|key, _| alone.used_networks().into_iter().any(|(used, _)| used == key));
-
     spec.ports.retain(|port| alone.target_of(&port.name).is_some());
+
     spec.secrets.clear();
     spec.set_document(None);
     spec.limits = AgentLimits { start_ms: 0, stop_ms: None, ..spec.limits };

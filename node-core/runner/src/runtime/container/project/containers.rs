@@ -1,4 +1,8 @@
 //! Containers of one instance of a project: their record and their status.
+//!
+//! The supervisors of the services share one `ProjectContainers` with the code that takes snapshots
+//! and reports health. The *record* says which container belongs to which service; a stack stores
+//! it, so that the next instance can take the containers over. The statuses live only in memory.
 
 pub(super) mod commands;
 mod pause;
@@ -50,18 +54,21 @@ pub(crate) struct ProjectContainers {
     record: Mutex<Arc<StackRecord>>,
     /// Table that stores the record; `None` if the containers end with their instance.
     pub(super) stacks: Option<Arc<StackTable>>,
-    /// Locked for writing during a pause, and for reading by requests that must not fall into one.
+    /// Write-locked during a pause. Requests that must not overlap with a pause take a read lock.
     pub(super) gate: Arc<RwLock<()>>,
+    /// Status of each service, by name.
     statuses: watch::Sender<BTreeMap<String, ServiceStatus>>,
+    /// Channel to the supervisor of each service.
     commands: Mutex<BTreeMap<String, mpsc::Sender<ServiceCommand>>>,
+    /// Pause for a snapshot, while one is in progress.
     pause: Mutex<Option<Pause>>,
     /// Latest exit of each service that was restarted.
     exits: Mutex<BTreeMap<String, ServiceExit>>,
     /// Foreign container that writes to the files of the project.
     other_writer: Mutex<Option<OtherWriter>>,
-    /// Description of a service that is paused, and not for a snapshot.
+    /// Description of a service that hangs, or is paused for another reason than a snapshot.
     paused_service: Mutex<Option<String>>,
-    /// Ids of the commands in each service that are known not to be in their launch.
+    /// Ids of the commands in each service whose launch is known to be over.
     settled_commands: Mutex<BTreeMap<String, BTreeSet<String>>>,
 }
 
@@ -76,7 +83,7 @@ pub(super) struct ServiceExit {
 }
 
 impl ProjectContainers {
-    /// Begins with the containers that the previous instance has left, if any.
+    /// Creates the state of a new instance, with any containers that the previous instance left.
     pub(super) fn new(
         programs: &RuntimeResources,
         engine: Engine,
@@ -97,11 +104,13 @@ impl ProjectContainers {
 
         let statuses =
             project.services.keys().map(|name| (name.clone(), ServiceStatus::default())).collect();
+        let stacks = if spec.outlives_node() { Some(Arc::clone(&programs.stacks)) } else { None };
+
         Self {
             engine,
             node: programs.node,
             record: Mutex::new(record),
-            stacks: spec.outlives_node().then(|| Arc::clone(&programs.stacks)),
+            stacks,
             gate: Arc::default(),
             statuses: watch::Sender::new(statuses),
             commands: Mutex::default(),
@@ -116,36 +125,43 @@ impl ProjectContainers {
     /// Returns the container of a service.
     pub(super) fn container(&self, service: &str) -> InstanceContainer {
         let record = self.record();
-        InstanceContainer::new(&self.engine, record.services.get(service).map_or("", |it| &it.id))
+        let id = record.services.get(service).map_or("", |entry| &entry.id);
+        InstanceContainer::new(&self.engine, id)
     }
 
     pub(super) fn record(&self) -> Arc<StackRecord> {
         Arc::clone(&self.record.lock())
     }
 
-    /// Changes the record, and stores that of a stack. Only the task of the instance may call this.
+    /// Changes the record, and stores it if the project is a stack.
+    ///
+    /// Only the task of the instance may call this.
     pub(super) async fn change(&self, change: impl FnOnce(&mut StackRecord) + Send) {
         let former = self.record();
         change(Arc::make_mut(&mut self.record.lock()));
 
         let record = self.record();
-        if let Some(stacks) = self.stacks.as_ref().filter(|_| record != former) {
+        if let Some(stacks) = &self.stacks
+            && record != former
+        {
             stacks.set(&former.spec.name, Some(record)).await;
         }
     }
 
-    /// Records why the selected services are not started again, or that they are.
+    /// Records why the selected services are not restarted. `None` lets them restart again.
     pub(super) async fn set_halt(
         &self,
         is_selected: impl Fn(&str) -> bool + Send,
         halt: Option<Halt>,
     ) {
-        let change = self.change(move |record| {
-            for (_, service) in record.services.iter_mut().filter(|(name, _)| is_selected(name)) {
-                service.halt = halt;
+        self.change(move |record| {
+            for (name, service) in &mut record.services {
+                if is_selected(name) {
+                    service.halt = halt;
+                }
             }
-        });
-        change.await;
+        })
+        .await;
     }
 
     /// Returns the status of each service.
@@ -158,6 +174,7 @@ impl ProjectContainers {
         let statuses = self.statuses();
         let exits = self.exits.lock();
         let now = Instant::now();
+
         let fault = statuses.iter().find_map(|(name, status)| {
             let fault = lasting_fault(status, exits.get(name), now)?;
             Some(format!("the service {name} {fault}"))
@@ -176,15 +193,25 @@ impl ProjectContainers {
         self.exits.lock().insert(service.to_owned(), exit);
     }
 
+    /// Returns `true` if a service can write to the data folder.
     pub(super) fn is_writer(&self, service: &str) -> bool {
         self.record().services.get(service).is_some_and(|it| !it.data_paths.is_empty())
     }
 
+    /// Changes the status of a service, and wakes the tasks that wait for a status.
     pub(super) fn update(&self, service: &str, change: impl FnOnce(&mut ServiceStatus)) {
         self.statuses.send_modify(|statuses| {
             if let Some(status) = statuses.get_mut(service) {
                 change(status);
             }
+        });
+    }
+
+    /// Sets the phase of a service, and replaces its fault.
+    pub(super) fn set_phase(&self, service: &str, phase: ServicePhase, fault: Option<String>) {
+        self.update(service, |status| {
+            status.phase = phase;
+            status.fault = fault;
         });
     }
 
@@ -194,32 +221,41 @@ impl ProjectContainers {
         let wait = receiver.wait_for(|statuses| {
             statuses.get(service).is_some_and(|status| status.phase.meets(condition))
         });
-        // Cannot fail: the sender lives as long as `self`.
-        drop(wait.await);
+        // The wait cannot fail, because the sender lives as long as `self`.
+        let _ = wait.await;
     }
 
     /// Waits until the phases of all services meet a condition at the same time.
     pub(super) async fn until_all(&self, condition: fn(ServicePhase) -> bool) {
         let mut receiver = self.statuses.subscribe();
-        drop(receiver.wait_for(|all| all.values().all(|it| condition(it.phase))).await);
+        let _ = receiver
+            .wait_for(|statuses| statuses.values().all(|status| condition(status.phase)))
+            .await;
     }
 
     /// Waits until a service is stopped.
     pub(super) async fn until_any_stops(&self) {
         let mut receiver = self.statuses.subscribe();
-        let is_stopped = |status: &ServiceStatus| status.phase == ServicePhase::Stopped;
-        drop(receiver.wait_for(|all| all.values().any(is_stopped)).await);
+        let _ = receiver
+            .wait_for(|statuses| {
+                statuses.values().any(|status| status.phase == ServicePhase::Stopped)
+            })
+            .await;
     }
 
-    /// Describes the services that kept the project from starting in time; `None` if all are ready.
+    /// Describes the service that kept the project from starting in time; `None` if all are ready.
     pub(super) fn describe_wait(&self, context: RunContext<'_>) -> Option<String> {
-        let is_waiting = |status: &ServiceStatus| status.phase == ServicePhase::Waiting;
-        let late = self.statuses().into_iter().filter(|(_, status)| !is_ready(status));
-        let (name, status) = late.min_by_key(|(_, status)| is_waiting(status))?;
+        // A service that merely waits for another service is blamed last.
+        let (name, status) = self
+            .statuses()
+            .into_iter()
+            .filter(|(_, status)| !is_ready(status))
+            .min_by_key(|(_, status)| status.phase == ServicePhase::Waiting)?;
+
         let limit = Duration::from_millis(context.instance.limits.start_ms);
         let cause = match &status.fault {
             Some(fault) => fault.as_str(),
-            None if is_waiting(&status) => "it waits for a service to complete",
+            None if status.phase == ServicePhase::Waiting => "it waits for a service to complete",
             None => "it does not answer at its ports or to its health check",
         };
         Some(format!("the service {name} was not ready within {limit:?}: {cause}"))
@@ -235,22 +271,26 @@ impl ProjectContainers {
 
     /// Reports other containers that write to the files of the project; never returns.
     ///
-    /// A service that runs a second time is killed, because a graceful stop would write its
-    /// outdated buffers to the files. Its restart is then refused until the other one has ended.
+    /// If a foreign container is a duplicate of a service, the service is killed, because a
+    /// graceful stop would write its outdated buffers to the files. The service cannot restart
+    /// until the duplicate has ended.
     pub(super) async fn watch_writers(self: Arc<Self>, spec: AgentSpec) {
         loop {
             tokio::join!(self.engine.next_container_event(), self.yield_to_duplicates(&spec));
         }
     }
 
+    /// Looks for a foreign writer once, and kills the services of which it is a duplicate.
     async fn yield_to_duplicates(&self, spec: &AgentSpec) {
         let search = self.engine.other_writer(spec, WriterScope::of(spec, self.node));
         let Ok(writer) = search.await else { return };
+
         let duplicates = writer.as_ref().map(|writer| writer.duplicates.clone());
         *self.other_writer.lock() = writer;
 
         for service in duplicates.unwrap_or_default() {
-            let _tried_again = self.engine.kill(&self.container(&service).name).await;
+            // After an error, the next search finds the duplicate again.
+            let _ = self.engine.kill(&self.container(&service).name).await;
         }
     }
 
@@ -264,10 +304,12 @@ impl ProjectContainers {
         }
     }
 
+    /// Describes the first service that is paused, or about which the engine does not answer.
     async fn find_paused_service(&self) -> Option<String> {
         for name in self.statuses().into_keys() {
             let _no_snapshot = self.gate.read().await;
             let container = self.container(&name).name;
+
             let fault = match timeout(STATE_TIMEOUT, self.engine.state(&container)).await {
                 Ok(Ok(state)) if state.paused => {
                     "is paused; unpause its container, or restart the agent"
@@ -279,10 +321,11 @@ impl ProjectContainers {
             };
             return Some(format!("the service {name} {fault}"));
         }
+
         None
     }
 
-    /// Records the memory of each service, and the usage of all as that of the instance.
+    /// Records the memory of each service, and the total usage of the instance; never returns.
     pub(super) async fn measure(self: Arc<Self>, instance: Arc<Instance>) {
         let mut cpu_times = BTreeMap::<String, Duration>::new();
         let mut total_cpu = None;
@@ -291,6 +334,7 @@ impl ProjectContainers {
 
         loop {
             sleep(interval).await;
+
             let mut total_kib = None;
             for (name, status) in self.statuses() {
                 let container = self.container(&name).name;
@@ -298,14 +342,16 @@ impl ProjectContainers {
                 let usage = if is_active { self.engine.usage(&container).await.ok() } else { None };
                 self.update(&name, |status| status.memory_kib = usage.map(|usage| usage.kib));
                 let Some(usage) = usage else { continue };
+
                 *total_kib.get_or_insert(0) += usage.kib;
                 if let Some(cpu) = usage.cpu {
-                    // The time of a container begins at zero after each restart.
-                    let last = cpu_times.insert(name, cpu).unwrap_or_default();
-                    *total_cpu.get_or_insert(Duration::ZERO) +=
-                        cpu.checked_sub(last).unwrap_or(cpu);
+                    // The CPU time of a container begins at zero after each restart.
+                    let previous = cpu_times.insert(name, cpu).unwrap_or_default();
+                    let increase = cpu.checked_sub(previous).unwrap_or(cpu);
+                    *total_cpu.get_or_insert(Duration::ZERO) += increase;
                 }
             }
+
             if let Some(kib) = total_kib {
                 instance.meter.set_usage(total_cpu, kib);
             }
@@ -317,28 +363,31 @@ fn is_ready(status: &ServiceStatus) -> bool {
     status.phase.meets(ServiceCondition::Healthy)
 }
 
-/// Describes the fault of a service that its next restart is not expected to end.
+/// Describes the fault of a service, unless its next restart is expected to cure it.
 fn lasting_fault(
     status: &ServiceStatus,
     exit: Option<&ServiceExit>,
     now: Instant,
 ) -> Option<String> {
-    if status.phase == ServicePhase::Unhealthy {
-        return Some("fails its health check".to_owned());
-    }
-    if status.phase == ServicePhase::Stopped {
-        return status.fault.clone();
-    }
-    if status.phase == ServicePhase::Finished {
-        let text = "has ended; restart the agent, or give the service `restart: always`";
-        return status.fault.as_ref().map(|_| text.to_owned());
+    match status.phase {
+        ServicePhase::Unhealthy => return Some("fails its health check".to_owned()),
+        ServicePhase::Stopped => return status.fault.clone(),
+        ServicePhase::Finished if status.fault.is_none() => return None,
+        ServicePhase::Finished => {
+            let text = "has ended; restart the agent, or give the service `restart: always`";
+            return Some(text.to_owned());
+        }
+        _ => {}
     }
 
     let exit = exit?;
     if exit.loops_until.is_some_and(|until| now < until) {
         return Some(format!("keeps crashing: {}", exit.cause));
     }
-    (!is_ready(status) && now > exit.ready_by).then(|| "is not ready after its restart".to_owned())
+    if !is_ready(status) && now > exit.ready_by {
+        return Some("is not ready after its restart".to_owned());
+    }
+    None
 }
 
 #[cfg(test)]

@@ -1,4 +1,7 @@
 //! Containers as the workload of an instance.
+//!
+//! The rest of the runtime reaches the containers of a project through the `ContainerGroup` trait:
+//! to pause them for a snapshot, to run commands in them, and to report their health.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -20,7 +23,7 @@ use crate::runtime::{
 
 impl ContainerGroup for ProjectContainers {
     fn data_paths(&self) -> BTreeSet<String> {
-        self.record().services.values().flat_map(|it| &it.data_paths).cloned().collect()
+        self.record().services.values().flat_map(|service| &service.data_paths).cloned().collect()
     }
 
     fn act<'a>(
@@ -58,9 +61,12 @@ impl ContainerGroup for ProjectContainers {
     }
 
     fn stopped_services(&self) -> BTreeSet<String> {
-        let record = self.record();
-        let stopped = record.services.iter().filter(|(_, it)| it.halt == Some(Halt::Stopped));
-        stopped.map(|(name, _)| name.clone()).collect()
+        self.record()
+            .services
+            .iter()
+            .filter(|(_, service)| service.halt == Some(Halt::Stopped))
+            .map(|(name, _)| name.clone())
+            .collect()
     }
 
     fn health(&self) -> ProjectHealth {

@@ -1,4 +1,8 @@
-//! Health checks of services. The node runs them itself, because Podman runs checks only with systemd.
+//! Health checks of services.
+//!
+//! A check is a command that runs in the container. Its settings come from the compose file, then
+//! from the image, and last from Docker's defaults. The node runs the checks itself, because Podman
+//! runs them only with systemd.
 
 use std::{pin::pin, time::Duration};
 
@@ -29,7 +33,9 @@ pub(super) struct CommandCheck {
     command: Vec<String>,
     pub(super) interval: Duration,
     timeout: Duration,
+    /// Number of failed checks in a row after which the service is unhealthy.
     pub(super) failures: u32,
+    /// Time after the start during which failures do not count.
     start_period: Duration,
 }
 
@@ -41,33 +47,37 @@ impl CommandCheck {
         stated: &ServiceCheck,
     ) -> Result<Option<Self>, EngineError> {
         let description: Value = engine.get(&format!("/images/{image}/json")).await?;
-        Ok(Self::merge(stated, description.pointer("/Config/Healthcheck").unwrap_or(&Value::Null)))
+        let image_check = description.pointer("/Config/Healthcheck").unwrap_or(&Value::Null);
+        Ok(Self::merge(stated, image_check))
     }
 
-    /// Merges the stated values with those of an image, whose times are nanoseconds, or 0 if unset.
+    /// Completes the `stated` check with the values from the `Healthcheck` object of an image.
     fn merge(stated: &ServiceCheck, image: &Value) -> Option<Self> {
-        let number = |field: &str| image.get(field)?.as_u64().filter(|number| *number > 0);
-        let time = |ms: Option<u64>, field: &str| {
-            ms.map(Duration::from_millis).or_else(|| number(field).map(Duration::from_nanos))
-        };
         let test: Vec<String> = if stated.test.is_empty() {
             serde_json::from_value(image.get("Test")?.clone()).ok()?
         } else {
             stated.test.clone()
         };
+
         let (form, words) = test.split_first()?;
         let command = match form.as_str() {
             "CMD" => words.to_vec(),
             "CMD-SHELL" => vec!["/bin/sh".to_owned(), "-c".to_owned(), words.join(" ")],
             _ => return None,
         };
-        let failures = stated.failures.or_else(|| u32::try_from(number("Retries")?).ok());
+
+        let interval = merged_time(stated.every_ms, image, "Interval");
+        let timeout = merged_time(stated.timeout_ms, image, "Timeout");
+        let start_period = merged_time(stated.start_period_ms, image, "StartPeriod");
+        let image_failures =
+            image_number(image, "Retries").and_then(|retries| u32::try_from(retries).ok());
+
         Some(Self {
             command,
-            interval: time(stated.every_ms, "Interval").unwrap_or(DEFAULT_TIME),
-            timeout: time(stated.timeout_ms, "Timeout").unwrap_or(DEFAULT_TIME),
-            failures: failures.unwrap_or(DEFAULT_FAILURES),
-            start_period: time(stated.start_period_ms, "StartPeriod").unwrap_or_default(),
+            interval: interval.unwrap_or(DEFAULT_TIME),
+            timeout: timeout.unwrap_or(DEFAULT_TIME),
+            failures: stated.failures.or(image_failures).unwrap_or(DEFAULT_FAILURES),
+            start_period: start_period.unwrap_or_default(),
         })
     }
 
@@ -88,15 +98,19 @@ impl CommandCheck {
         service: &str,
     ) -> Result<(), String> {
         let container = containers.container(service);
+
+        // A pause is held off only for the launch, so that a slow check cannot block snapshots.
         let not_paused = containers.gate.read().await;
         let execution = container.engine.execute(&container.name, &self.command);
         let mut execution = pin!(timeout(self.timeout, execution));
         let early_result = timeout(LAUNCH_TIME, &mut execution).await;
         drop(not_paused);
+
         let result = match early_result {
             Ok(result) => result,
             Err(_still_running) => execution.await,
         };
+
         let cause = match result {
             Ok(Ok((0, _))) => return Ok(()),
             Ok(Ok((code, output))) => {
@@ -110,6 +124,19 @@ impl CommandCheck {
     }
 }
 
+/// Returns a number from the health check of an image, in which zero means that it is not set.
+fn image_number(image: &Value, field: &str) -> Option<u64> {
+    image.get(field)?.as_u64().filter(|number| *number > 0)
+}
+
+/// Returns the stated time, or else the time in a `field` of the image's health check.
+fn merged_time(stated_ms: Option<u64>, image: &Value, field: &str) -> Option<Duration> {
+    match stated_ms {
+        Some(ms) => Some(Duration::from_millis(ms)),
+        None => image_number(image, field).map(Duration::from_nanos),
+    }
+}
+
 impl Engine {
     /// Runs a command in a container, and returns its exit code and its output.
     async fn execute(&self, name: &str, command: &[String]) -> Result<(i64, String), EngineError> {
@@ -117,15 +144,20 @@ impl Engine {
         let path = format!("/containers/{name}/exec");
         let created = self.call(Method::POST, &path, Some(&request)).await?;
         let created: Value = serde_json::from_slice(&created).map_err(no_response)?;
-        let id = created.get("Id").and_then(Value::as_str);
-        let id = id.ok_or_else(|| no_response("the command has no id"))?;
+        let Some(id) = created.get("Id").and_then(Value::as_str) else {
+            return Err(no_response("the command has no id"));
+        };
+
         let request = json!({ "Detach": false });
         let path = format!("/exec/{id}/start");
         let output = read(self.request(Method::POST, &path, Some(&request)).await?).await?;
+
         let result: Value = self.get(&format!("/exec/{id}/json")).await?;
-        let code = result.get("ExitCode").and_then(Value::as_i64);
-        let code = code.filter(|_| result.get("Running") != Some(&Value::Bool(true)));
-        Ok((code.ok_or_else(|| no_response("the command has no exit code"))?, plain_text(&output)))
+        let is_running = result.get("Running") == Some(&Value::Bool(true));
+        match result.get("ExitCode").and_then(Value::as_i64) {
+            Some(code) if !is_running => Ok((code, plain_text(&output))),
+            _ => Err(no_response("the command has no exit code")),
+        }
     }
 }
 

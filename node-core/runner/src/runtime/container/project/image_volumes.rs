@@ -1,5 +1,7 @@
-//! Volumes that only an image declares. They become named volumes, because the engine would delete
-//! them with their container.
+//! Volumes that an image declares with `VOLUME`, and that the specification does not mount.
+//!
+//! The engine would delete such a volume with its container. Before each start, the node therefore
+//! mounts a named volume at that path, which lies in the data folder of the agent.
 
 use std::{collections::BTreeMap, path::Path, sync::atomic::Ordering, time::Duration};
 
@@ -12,15 +14,15 @@ use crate::runtime::{
     container::engine::Engine, lifecycle::ProgramStartError, resources::RunContext,
 };
 
-/// Time for the node of the owner to restart the agent with a data folder; it usually needs a second.
+/// Time for the owner's node to restart the agent with a data folder, which usually takes a second.
 const DATA_FOLDER_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Returns `project` with a named volume at each path that an image declares, and no mount covers.
-/// The record lists the mounts at all declared paths.
+/// Returns `project` with a named volume at each path that an image declares and no mount covers,
+/// and a record of the mounts at all declared paths.
 ///
 /// # Errors
 ///
-/// The project needs a data folder, and its instance is not replaced by one that has it in time.
+/// The project needs a data folder, and the agent is not restarted with a data folder in time.
 pub(super) async fn add(
     engine: &Engine,
     context: RunContext<'_>,
@@ -29,17 +31,23 @@ pub(super) async fn add(
     let has_folder = context.spec.data.is_some();
     let mut complete = project.clone();
     let mut record = VolumeRecord::default();
+
     for (name, service) in &mut complete.services {
         let image: Value =
             engine.get(&format!("/images/{}/json", service.image_reference())).await?;
+
         for path in unmounted_paths(&image, service) {
             if !has_folder {
                 return Err(await_data_folder(context, &service.image, &path).await);
             }
-            if !(project.standalone && path == DataFolder::CONTAINER_PATH) {
+
+            // A standalone container already has its data folder mounted at this path.
+            let is_data_folder = project.standalone && path == DataFolder::CONTAINER_PATH;
+            if !is_data_folder {
                 service.volumes.push(format!("{}:{path}", Mount::anonymous_name(name, &path)));
             }
         }
+
         record.0.insert(name.clone(), declared_sources(&image, service));
     }
 
@@ -49,7 +57,8 @@ pub(super) async fn add(
     Ok((complete, record))
 }
 
-/// Asks for a data folder, and returns the error for an instance that outlasts the wait.
+/// Asks for a data folder, and waits to be cancelled by the restart that brings it. Returns the
+/// error to report if no restart comes.
 async fn await_data_folder(context: RunContext<'_>, image: &str, path: &str) -> ProgramStartError {
     let cause = format!("the image {image} keeps data in {path}");
     context.log.write(LogStream::Host, format!("{cause}, so the agent needs a data folder"));
@@ -72,20 +81,31 @@ pub(crate) fn unmounted_paths(image: &Value, service: &ProjectService) -> Vec<St
 
 /// Returns the sources of the writable mounts of a service at the volumes of its image, by path.
 fn declared_sources(image: &Value, service: &ProjectService) -> BTreeMap<String, String> {
-    let with_source = |path: String| {
-        let mut mounts = service.volumes.iter().map(|text| Mount::parse(text));
-        let mount = mounts.find(|mount| Path::new(mount.target) == Path::new(&path))?;
-        (!mount.is_read_only).then(|| (path, mount.source.to_owned()))
-    };
-    declared_paths(image).into_iter().filter_map(with_source).collect()
+    let mut sources = BTreeMap::new();
+    for path in declared_paths(image) {
+        let mount = service
+            .volumes
+            .iter()
+            .map(|text| Mount::parse(text))
+            .find(|mount| Path::new(mount.target) == Path::new(&path));
+
+        if let Some(mount) = mount
+            && !mount.is_read_only
+        {
+            sources.insert(path, mount.source.to_owned());
+        }
+    }
+    sources
 }
 
 /// Returns the absolute paths of the volumes of an image.
 fn declared_paths(image: &Value) -> Vec<String> {
-    let declared =
-        image.pointer("/Config/Volumes").and_then(Value::as_object).into_iter().flatten();
+    let Some(volumes) = image.pointer("/Config/Volumes").and_then(Value::as_object) else {
+        return Vec::new();
+    };
+
     let mut paths: Vec<String> =
-        declared.map(|(path, _)| format!("/{}", path.trim_matches('/'))).collect();
+        volumes.keys().map(|path| format!("/{}", path.trim_matches('/'))).collect();
     paths.sort_unstable();
     paths.dedup();
     paths

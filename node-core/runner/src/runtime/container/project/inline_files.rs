@@ -1,5 +1,7 @@
-//! Files whose contents the compose text states. As by Compose, they are copied into a container
-//! before its first start.
+//! Files whose contents are written in the compose file itself.
+//!
+//! The cluster keeps these contents as secrets. Like Compose, the node copies the files into a
+//! container before its first start.
 
 use std::io;
 
@@ -23,9 +25,12 @@ pub(super) async fn copy(
     }
 
     let path = format!("/containers/{container}/archive?path=/&noOverwriteDirNonDir=true");
-    Ok(engine.upload(Method::PUT, &path, archive(service, secrets)?.into()).await?)
+    let tarball = archive(service, secrets)?;
+    engine.upload(Method::PUT, &path, tarball.into()).await?;
+    Ok(())
 }
 
+/// Packs the files of `service` into a tar archive. A file without a secret is empty.
 fn archive(service: &ProjectService, secrets: &[(SecretName, SecretValue)]) -> io::Result<Vec<u8>> {
     let mut archive = tar::Builder::new(Vec::new());
     for file in &service.files {
@@ -40,5 +45,6 @@ fn archive(service: &ProjectService, secrets: &[(SecretName, SecretValue)]) -> i
         header.set_gid(file.gid.into());
         archive.append_data(&mut header, file.path.trim_start_matches('/'), contents)?;
     }
+
     archive.into_inner()
 }

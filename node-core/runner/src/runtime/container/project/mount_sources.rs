@@ -1,4 +1,8 @@
-//! Sources from which this computer mounts the data of a project: its places, or the data folder.
+//! Sources from which this computer mounts the data of a project.
+//!
+//! Data lies either in the node's own data folder for the agent, or *in place*: in a folder or
+//! volume of the user for which this computer has a grant. A snapshot from another computer can put
+//! symbolic links into both, so the sources are checked before the engine mounts them.
 
 use std::{
     collections::BTreeMap,
@@ -17,7 +21,7 @@ use crate::runtime::folders::{DataFolders, PlaceGrant};
 /// Checked sources of the data mounts of a project.
 #[derive(Debug)]
 pub(super) struct MountSources {
-    /// Data folder.
+    /// The node's own data folder for the agent.
     pub(super) folder: PathBuf,
     /// Path or engine volume of each source that lies in place.
     in_place: BTreeMap<String, String>,
@@ -29,15 +33,16 @@ impl MountSources {
         Self { folder, in_place: BTreeMap::new() }
     }
 
-    /// Finds the sources. Blocks.
+    /// Finds and checks the source of each mount of `project`. Blocks.
     ///
     /// # Errors
     ///
-    /// A source is missing, and the engine would create an empty one. Or it leads through a link, by
-    /// which a snapshot could mount any folder of the computer.
+    /// A source is missing, so that the engine would create an empty one. Or a source leads through
+    /// a link, by which a snapshot could mount any folder of the computer.
     pub(super) fn find(folders: &DataFolders, agent: &Name, project: &Project) -> io::Result<Self> {
         let mut sources = Self::in_folder(folders.path(agent));
         let grants = folders.grants(agent)?;
+        // The places are opened only to check that they are usable.
         folders.places(agent)?;
 
         for source in project.mount_sources() {
@@ -52,15 +57,19 @@ impl MountSources {
                 kind_without_links(folders, path.as_ref(), source)?;
                 sources.in_place.insert(source.to_owned(), grant.volume.clone().unwrap_or(path));
             } else if root.starts_with('/') || project.external_volumes.contains(root) {
-                let path = fs::canonicalize(&sources.folder)?.join(key);
-                kind_without_links(folders, format!("{}{rest}", path.display()).as_ref(), source)?;
-                if kind_without_links(folders, &path, source)? == PathKind::Missing {
+                // The place is on another computer; here the data lies in the data folder.
+                let root_path = fs::canonicalize(&sources.folder)?.join(key);
+                let path = format!("{}{rest}", root_path.display());
+                kind_without_links(folders, path.as_ref(), source)?;
+
+                if kind_without_links(folders, &root_path, source)? == PathKind::Missing {
                     return Err(io::Error::other(format!(
                         "no snapshot has {root} yet. Apply the compose file on the computer that has it"
                     )));
                 }
             }
         }
+
         Ok(sources)
     }
 
@@ -86,19 +95,32 @@ impl MountSources {
     }
 }
 
-/// Checks that a source of another class than data has its planned location, if the way there
-/// passes a place of any stack in which a snapshot can put links.
+/// Checks that a source that is not data still leads to the location that was planned for it.
+///
+/// This matters only if its path passes through a writable place of some stack, because a snapshot
+/// can put links there.
 fn check_inner_source(folders: &DataFolders, project: &Project, source: &str) -> io::Result<()> {
-    let all = folders.catalogs().into_iter().filter_map(|(name, _)| folders.grants(&name).ok());
-    let grants: Vec<PlaceGrant> = all.flatten().collect();
-    let is_written = |folder: &Path| {
+    let mut writable_grants: Vec<PlaceGrant> = Vec::new();
+    for (agent, _) in folders.catalogs() {
+        if let Ok(grants) = folders.grants(&agent) {
+            writable_grants.extend(grants.into_iter().filter(PlaceGrant::is_writable));
+        }
+    }
+
+    let path = Path::new(source);
+    if !path.is_absolute() {
+        return Ok(());
+    }
+
+    let real_path = project.mounts.get(source).and_then(|record| record.real_path.as_deref());
+    let planned = Path::new(real_path.unwrap_or(source));
+    let passes_writable_place = path.ancestors().chain(planned.ancestors()).any(|folder| {
         let key = project.data_path(&folder.to_string_lossy());
-        let mut writable = grants.iter().filter(|grant| grant.is_writable());
-        writable.any(|grant| grant.path == folder || key.as_ref() == Some(&grant.data_path))
-    };
-    let planned = project.mounts.get(source).and_then(|record| record.real_path.as_deref());
-    let (path, planned) = (Path::new(source), Path::new(planned.unwrap_or(source)));
-    if !path.is_absolute() || !path.ancestors().chain(planned.ancestors()).any(is_written) {
+        writable_grants
+            .iter()
+            .any(|grant| grant.path == folder || key.as_ref() == Some(&grant.data_path))
+    });
+    if !passes_writable_place {
         return Ok(());
     }
 
@@ -106,6 +128,7 @@ fn check_inner_source(folders: &DataFolders, project: &Project, source: &str) ->
     if present == planned {
         return Ok(());
     }
+
     Err(io::Error::other(format!(
         "the mount of {source} now leads to {}, and Covey doesn't follow new links. Restore an \
          earlier snapshot, or write the new path into the compose file and apply it",
@@ -113,11 +136,13 @@ fn check_inner_source(folders: &DataFolders, project: &Project, source: &str) ->
     )))
 }
 
+/// Returns the kind of the file at `path`. Fails if the path leads through a symbolic link.
 fn kind_without_links(folders: &DataFolders, path: &Path, source: &str) -> io::Result<PathKind> {
     let probe = folders.reach(|files| files.probe(path, 0))?;
     if probe.path == path {
         return Ok(probe.kind);
     }
+
     Err(io::Error::other(format!(
         "its data has a link in place of {source}, which Covey doesn't follow. Restore an earlier \
          snapshot"

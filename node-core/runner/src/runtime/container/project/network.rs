@@ -42,10 +42,11 @@ pub(super) struct ProjectNetworks {
     pub(super) node_addresses: BTreeMap<String, String>,
     /// Route to the node from the default network of the engine.
     pub(super) bridge_route: Option<NodeRoute>,
+    /// Keeps the entries of these networks in `CLAIMS` alive.
     claims: Vec<Arc<str>>,
 }
 
-/// Creates the networks that the engine lacks, and lets the node listen in those from which
+/// Creates the networks that the engine lacks, and lets the node listen in the networks from which
 /// services connect to it. May be called while the containers run.
 pub(super) async fn ensure(
     programs: &RuntimeResources,
@@ -54,13 +55,19 @@ pub(super) async fn ensure(
     project: &Project,
     prefix: &str,
 ) -> Result<ProjectNetworks, EngineError> {
-    let mut hosts = project.services.values().flat_map(|service| &service.extra_hosts);
-    let needs_node = !spec.depends_on.is_empty() || hosts.any(|host| host.ends_with(HOST_GATEWAY));
+    let uses_host_gateway = project
+        .services
+        .values()
+        .flat_map(|service| &service.extra_hosts)
+        .any(|host| host.ends_with(HOST_GATEWAY));
+    let needs_node = !spec.depends_on.is_empty() || uses_host_gateway;
     let mut networks = ProjectNetworks::default();
 
     for (key, network) in project.used_networks() {
         let name: Arc<str> = project.network_name(prefix, key).into();
         let network = definition::with_labels(network, key, project, programs.node);
+
+        // The network may have no container yet, so only the claim keeps it from being removed.
         let mut claims = CLAIMS.lock().await;
         claims.retain(|claim| claim.strong_count() > 0);
         claims.push(Arc::downgrade(&name));
@@ -83,22 +90,26 @@ pub(super) async fn ensure(
         listen(programs, "bridge".to_owned(), &route);
         networks.bridge_route = Some(route);
     }
+
     Ok(networks)
 }
 
 /// Lets the node open its ports on the bridge of a route, while the engine creates the containers.
 fn listen(programs: &RuntimeResources, key: String, route: &NodeRoute) {
-    if let Some(bridge) = route.bridge {
-        let networks = &programs.container_networks;
-        networks.send_if_modified(|networks| networks.insert(key, bridge) != Some(bridge));
-    }
+    let Some(bridge) = route.bridge else { return };
+
+    programs.container_networks.send_if_modified(|networks| {
+        let previous = networks.insert(key, bridge);
+        previous != Some(bridge)
+    });
 }
 
 /// Closes the ports of the node in the networks of an agent that has ended.
 pub(super) fn stop_listening(programs: &RuntimeResources, agent: &Name) {
     let prefix = format!("{agent} ");
     programs.container_networks.send_if_modified(|networks| {
-        networks.extract_if(.., |key, _| key.starts_with(&prefix)).count() > 0
+        let removed = networks.extract_if(.., |key, _| key.starts_with(&prefix)).count();
+        removed > 0
     });
 }
 
@@ -111,15 +122,16 @@ impl Engine {
     ) -> Result<Value, EngineError> {
         let path = format!("/networks/{name}");
         let existing = match self.get::<Value>(&path).await {
-            // The engine also takes a name such as `db` for the beginning of an id.
-            Ok(found) => Some(found).filter(|it| it.get("Name").is_some_and(|own| own == name)),
-            Err(EngineError::Missing(_)) => None,
+            // The name is compared, because the engine also reads `db` as the beginning of an id.
+            Ok(found) if found.get("Name").and_then(Value::as_str) == Some(name) => Some(found),
+            Ok(_) | Err(EngineError::Missing(_)) => None,
             Err(error) => return Err(error),
         };
 
         if let Some(existing) = existing {
             let Some(key) = definition::difference(network, &existing) else { return Ok(existing) };
             self.remove_outdated_network(name, key).await?;
+            tracing::info!(network = name, setting = key, "removed an outdated network");
         } else if network.external {
             return Err(EngineError::Missing(format!(
                 "there is no network {name} on this computer: start the stack that creates it, or \
@@ -128,38 +140,37 @@ impl Engine {
         }
 
         let is_podman = self.podman_version().await?.is_some();
-        let (creation, request) = match definition::for_podman(name, network) {
+        let (creation_path, request) = match definition::for_podman(name, network) {
             Some(request) if is_podman => ("/v4.0.0/libpod/networks/create", request),
             _ => ("/networks/create", definition::for_docker(name, network)),
         };
-        self.call(Method::POST, creation, Some(&request)).await?;
+
+        self.call(Method::POST, creation_path, Some(&request)).await?;
         self.get(&path).await
     }
 
-    /// Removes a network whose setting `key` differs from the file, unless a container needs it.
+    /// Removes a network whose setting `key` differs from the compose file. Fails if a container
+    /// still needs the network.
     async fn remove_outdated_network(&self, name: &str, key: &str) -> Result<(), EngineError> {
         let containers: Vec<Value> = self.containers(None).await?;
         let members: Vec<&Value> = containers.iter().filter(|it| is_member(it, name)).collect();
-        let is_discarded = |container: &Value| {
-            let has_label = |name| container.get("Labels").and_then(|all| all.get(name)).is_some();
-            (has_label(NODE_LABEL) || has_label(PARKED_LABEL))
-                && container.get("State").is_some_and(|it| it != "running" && it != "paused")
-        };
+
         if let Some(member) = members.iter().find(|member| !is_discarded(member)) {
-            let member = member.pointer("/Names/0").and_then(Value::as_str).unwrap_or_default();
+            let container = member.pointer("/Names/0").and_then(Value::as_str).unwrap_or_default();
             return Err(EngineError::Reported(format!(
                 "the network {name} exists with another `{key}`, and the container {} uses it: \
                  remove that container, or give the network another name",
-                member.trim_start_matches('/')
+                container.trim_start_matches('/')
             )));
         }
 
-        // Podman keeps a network for its ended containers.
+        // Podman does not remove a network while ended containers are still connected to it.
         for member in members {
             let request = json!({ "Container": member.get("Id"), "Force": true });
             let path = format!("/networks/{name}/disconnect");
             let _removed_meanwhile = self.call(Method::POST, &path, Some(&request)).await;
         }
+
         self.call(Method::DELETE, &format!("/networks/{name}"), None).await.map(drop)
     }
 
@@ -169,8 +180,10 @@ impl Engine {
         &self,
         node: NodeId,
     ) -> Result<(), EngineError> {
+        // The lock is held to the end, so that no network is claimed just before its removal.
         let claims = CLAIMS.lock().await;
         let claimed: Vec<Arc<str>> = claims.iter().filter_map(Weak::upgrade).collect();
+
         let networks: Vec<Value> =
             self.get(&format!("/networks?filters={}", node_filter(node))).await?;
         if networks.is_empty() {
@@ -179,15 +192,26 @@ impl Engine {
 
         let containers: Vec<Value> = self.containers(None).await?;
         for network in &networks {
-            if let Some(name) = network.get("Name").and_then(Value::as_str)
-                && !claimed.iter().any(|claim| **claim == *name)
-                && !containers.iter().any(|container| is_member(container, name))
-            {
-                let _in_use = self.call(Method::DELETE, &format!("/networks/{name}"), None).await;
+            let Some(name) = network.get("Name").and_then(Value::as_str) else { continue };
+
+            let is_claimed = claimed.iter().any(|claim| **claim == *name);
+            if !is_claimed && !containers.iter().any(|container| is_member(container, name)) {
+                // The engine refuses if a container has joined the network meanwhile.
+                let _ = self.call(Method::DELETE, &format!("/networks/{name}"), None).await;
             }
         }
         Ok(())
     }
+}
+
+/// Returns `true` for an ended container that a node has created, or has parked in an adoption.
+fn is_discarded(container: &Value) -> bool {
+    let Some(labels) = container.get("Labels") else { return false };
+
+    let is_managed = labels.get(NODE_LABEL).is_some() || labels.get(PARKED_LABEL).is_some();
+    let has_ended =
+        container.get("State").is_some_and(|state| state != "running" && state != "paused");
+    is_managed && has_ended
 }
 
 /// Returns `true` if an entry of the engine's list of containers refers to a network.

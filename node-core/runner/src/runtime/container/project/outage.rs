@@ -1,7 +1,8 @@
 //! Projects whose engine does not answer.
 //!
-//! Their containers may still run, and can be neither stopped nor paused. A project that writes files
-//! therefore waits for its engine. Any other one leaves the computer once it has stopped serving.
+//! Their containers may still run, and can be neither stopped nor paused. A project that writes
+//! files therefore waits for its engine. Any other project leaves the computer once it has stopped
+//! serving.
 
 use std::future::pending;
 
@@ -37,9 +38,11 @@ pub(super) async fn until_given_up(
             last_response = Instant::now();
         }
     }
+
     ExitReason::CannotRun { error: "the container engine does not answer".to_owned() }
 }
 
+/// Returns `true` if any of the `ports` still answers.
 async fn is_serving(ports: &[AssignedPort]) -> bool {
     let checks: Vec<_> = ports.iter().map(|port| port.local.check()).collect();
     join_all(checks).await.iter().any(Result::is_ok)

@@ -1,10 +1,10 @@
 //! Repair of the routes that a reverse proxy has dropped during the pause for a snapshot.
 //!
 //! Traefik reads all containers whenever one starts, ends or changes its health, and leaves out the
-//! paused ones. The end of a pause is no such event, so the route would stay away.
+//! paused containers. The end of a pause is no such event, so the route would stay missing.
 //!
-//! A repair is such an event itself. No pause may overlap it, or the stacks of a computer would keep
-//! dropping each other's routes.
+//! A *repair* causes such an event by starting an empty container. No pause may overlap with it, or
+//! the stacks of a computer would keep dropping each other's routes.
 
 use std::time::Duration;
 
@@ -28,11 +28,11 @@ use crate::runtime::container::{
 /// Time after an event in which a proxy may read the containers, in milliseconds. It covers the
 /// start of the proxy itself on a small computer.
 const REACTION_MS: u64 = 30_000;
-/// The same time after the event of a repair. Pauses wait for at least that long.
+/// Time in which a proxy reacts to the event of a repair. Pauses wait for at least that long.
 const REPAIR_REACTION_MS: u64 = 1_000;
 /// Beginning of the name of the container whose start is the repair.
 const NAME: &str = "covey-refresh";
-/// Longest wait of a pause for a repair, and the reverse, so that one stack cannot block the others.
+/// Longest time that pauses and repairs wait for each other, so that no stack can block the others.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// Start of the latest repair. Pauses lock it for reading, and a repair for writing.
@@ -65,19 +65,26 @@ pub(super) async fn refresh(engine: Engine, node: NodeId, paused_at: Wall) {
 
 async fn try_refresh(engine: &Engine, node: NodeId, paused_at: Wall) -> Result<(), EngineError> {
     let resumed_at = Instant::now();
+
+    // A route can only be missing if some event has made a proxy read during the pause.
     let since = paused_at.0.saturating_sub(REACTION_MS) / 1_000;
     let Wall(now) = clock::wall();
     let path = format!("/events?since={since}&until={}.{:03}", now / 1_000, now % 1_000);
     let events = engine.call(Method::GET, &path, None).await?;
-    let mut events = Deserializer::from_slice(&events).into_iter::<Value>().map_while(Result::ok);
-    if !events.any(|event| may_cause_reading(&event, paused_at)) {
+    let may_have_read = Deserializer::from_slice(&events)
+        .into_iter::<Value>()
+        .map_while(Result::ok)
+        .any(|event| may_cause_reading(&event, paused_at));
+    if !may_have_read {
         return Ok(());
     }
 
     let Ok(mut last_repair) = timeout(WAIT_TIMEOUT, LAST_REPAIR.write()).await else {
         return cause_event(engine, node).await;
     };
-    if *last_repair > Some(resumed_at) {
+
+    // A repair for another stack that began after this pause has restored these routes too.
+    if last_repair.is_some_and(|repaired_at| repaired_at > resumed_at) {
         return Ok(());
     }
 
@@ -87,12 +94,14 @@ async fn try_refresh(engine: &Engine, node: NodeId, paused_at: Wall) -> Result<(
     await_reading(engine).await
 }
 
-/// Waits as long as a proxy needs to read all containers, after the start and the end of one.
+/// Waits as long as a proxy needs to read all containers twice: after the start of the repair's
+/// container, and after its end.
 async fn await_reading(engine: &Engine) -> Result<(), EngineError> {
+    // The node reads them once itself, only to measure how long that takes.
     let start = Instant::now();
     for container in engine.containers::<Value>(None).await? {
         if let Some(id) = container.get("Id").and_then(Value::as_str) {
-            let _only_timed = engine.find_container(id).await;
+            let _ = engine.find_container(id).await;
         }
     }
 
@@ -100,6 +109,7 @@ async fn await_reading(engine: &Engine) -> Result<(), EngineError> {
     Ok(())
 }
 
+/// Starts and removes a container that does nothing.
 async fn cause_event(engine: &Engine, node: NodeId) -> Result<(), EngineError> {
     // The engine's init starts, misses its program, and ends.
     let request = json!({
@@ -108,20 +118,28 @@ async fn cause_event(engine: &Engine, node: NodeId) -> Result<(), EngineError> {
         "Labels": { NODE_LABEL: node, "traefik.enable": "false" },
         "HostConfig": { "Init": true, "NetworkMode": "none", "CapDrop": ["ALL"] },
     });
+
     let name = format!("{NAME}-{}", clock::wall().0);
     engine.ensure_empty_image().await?;
     engine.create(&name, &request).await?;
+
+    // The container is removed even if its start has failed.
     let result = engine.start(&name).await;
-    engine.clear(&name).await.and(result)
+    engine.clear(&name).await?;
+    result
 }
 
 /// Returns `true` if a proxy may have read the containers after `paused_at` because of an event.
 fn may_cause_reading(event: &Value, paused_at: Wall) -> bool {
-    let text = |pointer: &str| event.pointer(pointer).and_then(Value::as_str).unwrap_or_default();
-    let action = text("/Action");
-    let at_ms = event.get("timeNano").and_then(Value::as_u64).unwrap_or(0) / 1_000_000;
-    let is_repair = text("/Actor/Attributes/name").starts_with(NAME);
+    let action = event.get("Action").and_then(Value::as_str).unwrap_or_default();
+    let is_trigger = matches!(action, "start" | "die") || action.starts_with("health_status");
+    if !is_trigger {
+        return false;
+    }
 
-    (matches!(action, "start" | "die") || action.starts_with("health_status"))
-        && (!is_repair || at_ms + REPAIR_REACTION_MS >= paused_at.0)
+    // The event of an earlier repair counts for a shorter time than other events.
+    let container = event.pointer("/Actor/Attributes/name").and_then(Value::as_str);
+    let is_repair = container.is_some_and(|name| name.starts_with(NAME));
+    let at_ms = event.get("timeNano").and_then(Value::as_u64).unwrap_or(0) / 1_000_000;
+    !is_repair || at_ms + REPAIR_REACTION_MS >= paused_at.0
 }

@@ -1,4 +1,8 @@
 //! Request that creates the container of a service.
+//!
+//! A `ProjectPlan` translates each service into the JSON body of `POST /containers/create` in the
+//! Docker Engine API, which Podman also accepts. A field that is `null` leaves the default of the
+//! engine or of the image in effect.
 
 mod creation;
 mod networking;
@@ -30,7 +34,7 @@ pub(super) struct ProjectPlan<'a> {
     pub(super) context: RunContext<'a>,
     pub(super) project: &'a Project,
     pub(super) node: NodeId,
-    /// Beginning of the names of networks and containers, unless they have those of Compose.
+    /// Prefix of the names of networks and containers, unless they are named as by Compose.
     pub(super) prefix: &'a str,
     pub(super) volumes: &'a MountSources,
     /// Published ports, in the order of the specification.
@@ -42,31 +46,9 @@ pub(super) struct ProjectPlan<'a> {
 impl ProjectPlan<'_> {
     /// Returns the body of the request that creates the container of a service.
     pub(super) fn creation_body(&self, name: &str, service: &ProjectService) -> Value {
-        let spec = self.context.spec;
-        let mut secrets = self.context.secrets.to_vec();
-        secrets.retain(|(secret, _)| service.secrets.contains(secret));
-        for file in &service.files {
-            secrets.retain(|(secret, _)| file.secret.as_ref() != Some(secret));
-        }
-        let context = RunContext { secrets: &secrets, ..self.context };
         let substitutions = self.substitutions();
-        let variables = context.variables(self.node, &service.env, &substitutions);
-        let variables: Vec<_> =
-            variables.into_iter().map(|(name, value)| format!("{name}={value}")).collect();
-
-        let mut labels = service.labels.clone();
-        labels.extend(self.project.compose_labels(name));
-        if !service.files.is_empty() {
-            let paths: Vec<&str> = service.files.iter().map(|file| file.path.as_str()).collect();
-            labels.insert(INLINE_FILES_LABEL.to_owned(), paths.join("\n"));
-        }
-        labels.extend([
-            (NODE_LABEL.to_owned(), self.node.to_string()),
-            ("covey.agent".to_owned(), spec.name.to_string()),
-            ("covey.epoch".to_owned(), context.instance.epoch.0.to_string()),
-            ("covey.service".to_owned(), name.to_owned()),
-        ]);
-
+        let variables = self.environment(service, &substitutions);
+        let labels = self.labels(name, service);
         let bindings = self.port_bindings(service);
         let exposed_ports: BTreeMap<_, _> = bindings.keys().map(|port| (port, json!({}))).collect();
 
@@ -74,7 +56,9 @@ impl ProjectPlan<'_> {
             words.iter().map(|word| ports::expand(word, &substitutions)).collect()
         };
         // An empty list would remove the entry point of the image.
-        let entrypoint = Some(expand(&service.entrypoint)).filter(|words| !words.is_empty());
+        let entrypoint =
+            if service.entrypoint.is_empty() { None } else { Some(expand(&service.entrypoint)) };
+
         let body = json!({
             "Image": service.image_reference(),
             "Entrypoint": entrypoint,
@@ -94,7 +78,45 @@ impl ProjectPlan<'_> {
         self.with_options(body, service)
     }
 
-    /// Returns the variables that a standalone service gets, also in place of `${NAME}`.
+    /// Returns the environment variables of a service, each as `NAME=value`.
+    fn environment(
+        &self,
+        service: &ProjectService,
+        substitutions: &BTreeMap<&str, String>,
+    ) -> Vec<String> {
+        // A service gets only its own secrets, and not those that it receives as files.
+        let mut secrets = self.context.secrets.to_vec();
+        secrets.retain(|(secret, _)| service.secrets.contains(secret));
+        for file in &service.files {
+            secrets.retain(|(secret, _)| file.secret.as_ref() != Some(secret));
+        }
+
+        let context = RunContext { secrets: &secrets, ..self.context };
+        let variables = context.variables(self.node, &service.env, substitutions);
+        variables.into_iter().map(|(name, value)| format!("{name}={value}")).collect()
+    }
+
+    /// Returns the labels of a service. The node's labels come last, and override stated labels.
+    fn labels(&self, name: &str, service: &ProjectService) -> BTreeMap<String, String> {
+        let mut labels = service.labels.clone();
+        labels.extend(self.project.compose_labels(name));
+
+        if !service.files.is_empty() {
+            let paths: Vec<&str> = service.files.iter().map(|file| file.path.as_str()).collect();
+            labels.insert(INLINE_FILES_LABEL.to_owned(), paths.join("\n"));
+        }
+
+        labels.extend([
+            (NODE_LABEL.to_owned(), self.node.to_string()),
+            ("covey.agent".to_owned(), self.context.spec.name.to_string()),
+            ("covey.epoch".to_owned(), self.context.instance.epoch.0.to_string()),
+            ("covey.service".to_owned(), name.to_owned()),
+        ]);
+        labels
+    }
+
+    /// Returns the extra variables of a standalone service, which also replace `${NAME}` in its
+    /// command.
     fn substitutions(&self) -> BTreeMap<&str, String> {
         if !self.project.standalone {
             return BTreeMap::new();
@@ -107,6 +129,7 @@ impl ProjectPlan<'_> {
         variables
     }
 
+    /// Returns the field `HostConfig`: the mounts, limits and privileges of a service.
     fn host_config(
         &self,
         service: &ProjectService,
@@ -114,12 +137,16 @@ impl ProjectPlan<'_> {
     ) -> Value {
         let limits = self.context.spec.limits;
         let memory = match service.memory_mib.unwrap_or(limits.memory_mib) {
+            // The engine reads zero as "no limit".
             AgentLimits::MAX_MEMORY_MIB => 0,
             mib => u64::from(mib) << 20,
         };
-        let tmpfs =
-            service.tmpfs.iter().map(|text| text.split_once(':').unwrap_or((text.as_str(), "")));
-        let tmpfs: BTreeMap<&str, &str> = tmpfs.collect();
+
+        let tmpfs: BTreeMap<&str, &str> = service
+            .tmpfs
+            .iter()
+            .map(|text| text.split_once(':').unwrap_or((text.as_str(), "")))
+            .collect();
         let ulimits: Vec<Value> = service
             .ulimits
             .iter()
@@ -127,6 +154,7 @@ impl ProjectPlan<'_> {
             .collect();
         let privileges = &service.privileges;
         let (devices, device_requests) = self.devices(privileges);
+
         json!({
             "Binds": self.binds(service),
             "Tmpfs": tmpfs,
@@ -153,22 +181,30 @@ impl ProjectPlan<'_> {
         })
     }
 
-    /// Returns the mounts of a service: its volumes, and for a standalone one the data folder.
+    /// Returns the mounts of a service: its volumes, and for a standalone service the data folder.
     fn binds(&self, service: &ProjectService) -> Vec<String> {
         let mut binds: Vec<String> = service.volumes.iter().map(|text| self.bind(text)).collect();
-        if self.project.standalone && self.context.spec.data.is_some() {
-            let folder = &self.volumes.folder;
-            binds.push(format!("{}:{}:rw,z", folder.display(), DataFolder::CONTAINER_PATH));
+        if !self.project.standalone || self.context.spec.data.is_none() {
+            return binds;
+        }
 
-            // The data folder would be a second, writable path to a read-only volume.
-            let mounts = || service.volumes.iter().map(|text| Mount::parse(text));
-            let parent = format!("{}/{}", DataFolder::CONTAINER_PATH, Project::VOLUMES_FOLDER);
-            for name in self.project.data_volumes() {
-                if mounts().all(|mount| mount.source != name || mount.is_read_only) {
-                    binds.push(self.bind(&format!("{name}:{parent}/{name}:ro")));
-                }
+        let folder = &self.volumes.folder;
+        binds.push(format!("{}:{}:rw,z", folder.display(), DataFolder::CONTAINER_PATH));
+
+        // The data folder would be a second, writable path to a read-only volume, so such a volume
+        // is mounted read-only there as well.
+        let parent = format!("{}/{}", DataFolder::CONTAINER_PATH, Project::VOLUMES_FOLDER);
+        for name in self.project.data_volumes() {
+            let is_writable = service
+                .volumes
+                .iter()
+                .map(|text| Mount::parse(text))
+                .any(|mount| mount.source == name && !mount.is_read_only);
+            if !is_writable {
+                binds.push(self.bind(&format!("{name}:{parent}/{name}:ro")));
             }
         }
+
         binds
     }
 
@@ -176,13 +212,15 @@ impl ProjectPlan<'_> {
         self.volumes.bind(self.project, text)
     }
 
-    /// Returns the fields `Devices` and `DeviceRequests`. Podman ignores requests, and finds GPUs by
-    /// their names in the Container Device Interface.
+    /// Returns the fields `Devices` and `DeviceRequests`.
+    ///
+    /// Podman ignores requests, and finds GPUs by their names in the Container Device Interface.
     fn devices(&self, privileges: &ServicePrivileges) -> (Vec<Value>, Vec<Value>) {
         let (paths, mut names): (Vec<String>, Vec<String>) =
             privileges.devices.iter().cloned().partition(|device| device.starts_with('/'));
         let mut devices: Vec<Value> = paths.iter().map(|text| device(text)).collect();
         let mut requests = Vec::new();
+
         if self.is_podman {
             let ids = match &privileges.gpus {
                 None => Vec::new(),
@@ -194,23 +232,27 @@ impl ProjectPlan<'_> {
             devices.extend(names.iter().map(|name| json!({ "PathOnHost": name })));
             return (devices, requests);
         }
+
         if !names.is_empty() {
             requests.push(json!({ "Driver": "cdi", "DeviceIDs": names }));
         }
-        requests.extend(privileges.gpus.as_ref().map(|gpus| match gpus {
-            ServiceGpus::All => json!({ "Count": -1, "Capabilities": [["gpu"]] }),
-            ServiceGpus::Count(count) => json!({ "Count": count, "Capabilities": [["gpu"]] }),
-            ServiceGpus::Ids(ids) => json!({ "DeviceIDs": ids, "Capabilities": [["gpu"]] }),
-        }));
+        if let Some(gpus) = &privileges.gpus {
+            requests.push(match gpus {
+                ServiceGpus::All => json!({ "Count": -1, "Capabilities": [["gpu"]] }),
+                ServiceGpus::Count(count) => json!({ "Count": count, "Capabilities": [["gpu"]] }),
+                ServiceGpus::Ids(ids) => json!({ "DeviceIDs": ids, "Capabilities": [["gpu"]] }),
+            });
+        }
         (devices, requests)
     }
 }
 
-/// Converts `/DEVICE[:/PATH][:rwm]`.
+/// Converts `/DEVICE[:/PATH][:rwm]` to an entry of the field `Devices`.
 fn device(text: &str) -> Value {
     let mut parts = text.split(':');
     let source = parts.next().unwrap_or_default();
     let target = parts.clone().find(|part| part.starts_with('/')).unwrap_or(source);
     let rights = parts.find(|part| !part.starts_with('/')).unwrap_or("rwm");
+
     json!({ "PathOnHost": source, "PathInContainer": target, "CgroupPermissions": rights })
 }

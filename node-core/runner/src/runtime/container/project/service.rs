@@ -1,4 +1,8 @@
 //! Supervision of one service of a project: its start, its readiness, and its restarts.
+//!
+//! A service waits for the services that it depends on, and then starts its container. After a
+//! crash it restarts alone, with a growing delay. A service that has finished, or that a person has
+//! stopped, is *halted* instead: it stays off while the rest of the project keeps running.
 
 mod failed_up;
 mod halts;
@@ -62,7 +66,9 @@ pub(super) struct RunningService<'a> {
 /// Consecutive exits of a service, without a long run between them.
 #[derive(Clone, Copy, Debug)]
 struct CrashLoop {
+    /// Time of the first exit.
     since: Instant,
+    /// Delay before the next restart.
     delay: Duration,
     exits: u32,
 }
@@ -85,16 +91,19 @@ impl<'a> RunningService<'a> {
         let halt = project.containers.record().services.get(name).and_then(|entry| entry.halt);
         let is_due = !is_kept && halt.is_none();
         if is_kept && let Ok(Some(found)) = container.engine.find_container(&container.name).await {
-            log =
-                log.masking(&[project.context.secrets, &found.secrets(&service.secrets)].concat());
+            // The container may still have earlier values of its secrets, which are masked as well.
+            let own_secrets = found.secrets(&service.secrets);
+            log = log.masking(&[project.context.secrets, &own_secrets].concat());
+
             let has_started = project.containers.record().has_started;
             let phase = if has_started { ServicePhase::Running } else { ServicePhase::Starting };
             project.containers.update(name, |status| status.phase = phase);
 
-            // The watchdog may have died with the node, during a snapshot.
+            // The container is still paused if the watchdog died with the node during a snapshot.
             let _no_snapshot = project.containers.gate.read().await;
             let _not_paused = container.engine.resume(&container.name).await;
         }
+
         Self { project, name, service, container, log, output: None, cursor, is_due }
     }
 
@@ -117,7 +126,9 @@ impl<'a> RunningService<'a> {
                 result = self.supervise() => return result,
                 Some(command) = commands.recv() => command,
             };
-            let _client_gone = reply.send(self.act(action).await);
+
+            // The client may have stopped waiting for the result.
+            let _ = reply.send(self.act(action).await);
         }
     }
 
@@ -140,12 +151,15 @@ impl<'a> RunningService<'a> {
     async fn supervise(&mut self) -> Result<(), ExitReason> {
         let spec = self.project.context.spec;
         let mut crash_loop: Option<CrashLoop> = None;
+
         loop {
             self.wait_while_halted().await?;
+
             let start = Instant::now();
             let reason = self.run_once().await.map_err(|error| start_error(self.name, error))?;
             self.log.write(LogStream::Host, reason.to_string());
             self.set(ServicePhase::BackingOff, None);
+
             if self.has_ended_by_hand().await? {
                 continue;
             }
@@ -157,48 +171,74 @@ impl<'a> RunningService<'a> {
 
             self.is_due = true;
             self.set(ServicePhase::BackingOff, Some(reason.to_string()));
-            let was_stable = start.elapsed() >= Duration::from_millis(spec.restart.window_ms);
-            let CrashLoop { since, delay, exits } =
-                crash_loop.filter(|_| !was_stable).unwrap_or_else(|| {
-                    let delay = Duration::from_millis(spec.restart.backoff_ms);
-                    CrashLoop { since: Instant::now(), delay, exits: 1 }
-                });
+
             // A restart gives a container new network interfaces, which other services would lack.
-            let mut services = self.project.project.services.values();
-            let shares_network = services.any(|other| other.network.owner() == Some(self.name));
+            let shares_network = self
+                .project
+                .project
+                .services
+                .values()
+                .any(|other| other.network.owner() == Some(self.name));
             if self.service.restart == RestartPolicy::Temporary || shares_network {
                 return Err(reason);
             }
-            let restart = Instant::now() + delay;
-            let is_looping = exits >= CRASH_LOOP_EXITS && since.elapsed() >= CRASH_LOOP_TIME;
-            let exit = ServiceExit {
-                cause: reason.to_string(),
-                loops_until: is_looping
-                    .then(|| restart + Duration::from_millis(spec.restart.window_ms)),
-                ready_by: restart + Duration::from_millis(spec.limits.start_ms),
+
+            // After a long run, the counting and the delays begin again.
+            let was_stable = start.elapsed() >= Duration::from_millis(spec.restart.window_ms);
+            let current_loop = match crash_loop {
+                Some(ongoing) if !was_stable => ongoing,
+                _ => CrashLoop {
+                    since: Instant::now(),
+                    delay: Duration::from_millis(spec.restart.backoff_ms),
+                    exits: 1,
+                },
             };
-            self.containers().record_exit(self.name, exit);
-            sleep(delay).await;
-            let delay = (delay * 2).min(MAX_RESTART_DELAY);
-            crash_loop = Some(CrashLoop { since, delay, exits: exits.saturating_add(1) });
+            self.record_crash(&reason, current_loop);
+
+            sleep(current_loop.delay).await;
+            crash_loop = Some(CrashLoop {
+                since: current_loop.since,
+                delay: (current_loop.delay * 2).min(MAX_RESTART_DELAY),
+                exits: current_loop.exits.saturating_add(1),
+            });
             self.containers().update(self.name, |status| status.restarts += 1);
         }
     }
 
+    /// Records an exit that a restart will follow, so that the health of the project reflects it.
+    fn record_crash(&self, reason: &ExitReason, crash_loop: CrashLoop) {
+        let spec = self.project.context.spec;
+        let CrashLoop { since, delay, exits } = crash_loop;
+        let restart = Instant::now() + delay;
+
+        let is_looping = exits >= CRASH_LOOP_EXITS && since.elapsed() >= CRASH_LOOP_TIME;
+        let window = Duration::from_millis(spec.restart.window_ms);
+        let exit = ServiceExit {
+            cause: reason.to_string(),
+            loops_until: if is_looping { Some(restart + window) } else { None },
+            ready_by: restart + Duration::from_millis(spec.limits.start_ms),
+        };
+        self.containers().record_exit(self.name, exit);
+    }
+
     /// Waits for the rest of the output of an ended container.
     pub(super) async fn drain(&mut self) {
-        if let Some(output) = self.output.take().filter(|output| !output.is_finished()) {
+        if let Some(output) = self.output.take()
+            && !output.is_finished()
+        {
             let _aborted = output.await;
         }
     }
 
+    /// Starts the container, after checking that its files are safe to use.
     async fn start(&mut self) -> Result<(), ProgramStartError> {
         let InstanceContainer { engine, name, .. } = &self.container;
-        volumes::check_writers(engine, self.project.context.spec, self.project.programs.node)
-            .await?;
-        if self.output.is_some() || !self.is_due {
-            // A disk may have gone since the container was created.
-            let RunningProject { programs, context, project, .. } = *self.project;
+        let RunningProject { programs, context, project, .. } = *self.project;
+        volumes::check_writers(engine, context.spec, programs.node).await?;
+
+        // A disk may have gone since the container was created.
+        let is_later_start = self.output.is_some() || !self.is_due;
+        if is_later_start {
             volumes::check_computer(engine, project, programs.node).await?;
             volumes::find_sources(programs, &context.spec.name, project).await?;
         }
@@ -209,7 +249,10 @@ impl<'a> RunningService<'a> {
 
         self.is_due = false;
         self.containers().update(self.name, |status| {
-            status.fault.take_if(|_| status.phase == ServicePhase::Stopped);
+            // The fault of a crash stays visible until the service is ready again.
+            if status.phase == ServicePhase::Stopped {
+                status.fault = None;
+            }
             status.phase = ServicePhase::Starting;
         });
         self.log.write(LogStream::Host, "started".to_owned());
@@ -226,6 +269,7 @@ impl<'a> RunningService<'a> {
             self.start().await?;
         }
 
+        // The task of the previous run is aborted first, because both would use the same cursor.
         self.output = None;
         let output =
             Task::spawn(container.clone().copy_output(self.log.clone(), self.cursor.clone()));
@@ -237,10 +281,12 @@ impl<'a> RunningService<'a> {
             is_standalone: self.project.project.standalone,
         };
         let output = self.output.insert(output);
+
         tokio::select! {
             () = container.wait_for_exit(output) => {}
             () = watcher.watch(check) => {}
         }
+
         let limits = self.project.context.instance.limits;
         let memory_mib = self.service.memory_mib.unwrap_or(limits.memory_mib);
         let state = container.final_state().await;
@@ -249,8 +295,12 @@ impl<'a> RunningService<'a> {
 
     /// Returns the published ports that lead to this service.
     fn ports(&self) -> Vec<LocalPort> {
-        let ports = self.project.context.spec.ports.iter().zip(&self.project.ports);
-        ports
+        self.project
+            .context
+            .spec
+            .ports
+            .iter()
+            .zip(&self.project.ports)
             .filter(|(port, _)| self.service.ports.iter().any(|link| link.name == port.name))
             .map(|(_, assigned_port)| assigned_port.local.clone())
             .collect()
@@ -261,27 +311,34 @@ impl<'a> RunningService<'a> {
     }
 
     fn set(&self, phase: ServicePhase, fault: Option<String>) {
-        self.containers().update(self.name, |status| (status.phase, status.fault) = (phase, fault));
+        self.containers().set_phase(self.name, phase, fault);
     }
 }
 
-/// Returns `true` if a service that has ended after `run_time` is needed by the remaining services
-/// or by clients, unlike a step of their set-up.
+/// Returns `true` if clients or the remaining services still need a service that has ended after
+/// `run_time`, and `false` if it was only a set-up step.
 fn is_server(project: &Project, name: &str, run_time: Duration) -> bool {
-    /// Compose files often depend on the mere start of a step, which only its time tells apart.
+    /// Compose files often depend on the mere start of a set-up step, so only its run time tells it
+    /// from a server.
     const MAX_STEP_TIME: Duration = Duration::from_mins(10);
 
-    let prerequisites = project.services.values().flat_map(ProjectService::prerequisites);
-    let conditions: Vec<_> =
-        prerequisites.filter(|(other, _)| *other == name).map(|(_, condition)| condition).collect();
+    let conditions: Vec<_> = project
+        .services
+        .values()
+        .flat_map(ProjectService::prerequisites)
+        .filter(|(other, _)| *other == name)
+        .map(|(_, condition)| condition)
+        .collect();
     if project.services.len() == 1 || conditions.contains(&ServiceCondition::Completed) {
         return false;
     }
 
-    let has_ports =
-        |service: &ProjectService| !service.ports.is_empty() || !service.bindings.is_empty();
-    project.services.get(name).is_some_and(has_ports)
-        || !conditions.is_empty() && run_time > MAX_STEP_TIME
+    let has_ports = project
+        .services
+        .get(name)
+        .is_some_and(|service| !service.ports.is_empty() || !service.bindings.is_empty());
+    let has_dependents = !conditions.is_empty();
+    has_ports || (has_dependents && run_time > MAX_STEP_TIME)
 }
 
 /// Observer of the readiness and health of a running container.
@@ -296,8 +353,9 @@ struct ServiceWatcher<'a> {
 }
 
 impl ServiceWatcher<'_> {
-    /// Keeps the phase of the service current; never returns. Without a check, the service is ready
-    /// once one of its ports answers.
+    /// Keeps the phase of the service current; never returns.
+    ///
+    /// Without a check, the service is ready once one of its ports answers.
     async fn watch(&self, check: Option<CommandCheck>) {
         if let Some(check) = check {
             return self.follow_check(&check).await;
@@ -307,16 +365,18 @@ impl ServiceWatcher<'_> {
             sleep(SETTLE_TIME).await;
             self.until_any_port_answers().await;
         }
-        let phase = ServicePhase::Running;
-        self.containers.update(self.name, |status| (status.phase, status.fault) = (phase, None));
+
+        self.containers.set_phase(self.name, ServicePhase::Running, None);
         pending::<()>().await;
     }
 
+    /// Waits until a port answers. Returns at once if the node can reach no port of the service.
     async fn until_any_port_answers(&self) {
         let mut waits = Vec::new();
         for port in &self.ports {
             waits.push(Box::pin(port.until_healthy(PORT_CHECK_INTERVAL)));
         }
+
         if !waits.is_empty() && !self.containers.container(self.name).has_unpublished_ports().await
         {
             select_all(waits).await;
@@ -329,24 +389,32 @@ impl ServiceWatcher<'_> {
         let mut phase = ServicePhase::Starting;
         let mut has_passed = false;
         let mut failures = 0_u32;
+
         loop {
-            let result = check.run(self.containers, self.name).await;
-            let fault = result.err();
-            failures = if fault.is_some() { failures.saturating_add(1) } else { 0 };
-            has_passed |= fault.is_none();
-            let counts = has_passed || start.elapsed() > check.start_allowance();
-            if fault.is_none() && phase != ServicePhase::Running {
+            let failure = check.run(self.containers, self.name).await.err();
+            if failure.is_some() {
+                failures = failures.saturating_add(1);
+            } else {
+                failures = 0;
+                has_passed = true;
+            }
+
+            // Failures are expected while the service is still starting.
+            let is_past_start = has_passed || start.elapsed() > check.start_allowance();
+            let is_unhealthy = is_past_start && failures >= check.failures;
+            if failure.is_none() && phase != ServicePhase::Running {
                 phase = ServicePhase::Running;
                 self.log.write(LogStream::Host, "passed its health check".to_owned());
-            } else if counts && failures >= check.failures && phase != ServicePhase::Unhealthy {
+            } else if is_unhealthy && phase != ServicePhase::Unhealthy {
                 phase = ServicePhase::Unhealthy;
-                self.log.write(LogStream::Host, fault.clone().unwrap_or_default());
+                self.log.write(LogStream::Host, failure.clone().unwrap_or_default());
             }
-            // Observers may read a status, so the output of the check is only in the log.
-            let is_failing = fault.is_some() && phase != ServicePhase::Running;
-            let fault = is_failing.then(|| "fails its health check".to_owned());
-            self.containers
-                .update(self.name, |status| (status.phase, status.fault) = (phase, fault));
+
+            // Even an observer may read a status, so the output of the check is only in the log.
+            let is_failing = failure.is_some() && phase != ServicePhase::Running;
+            let fault = if is_failing { Some("fails its health check".to_owned()) } else { None };
+            self.containers.set_phase(self.name, phase, fault);
+
             sleep(if has_passed { check.interval } else { check.start_interval() }).await;
         }
     }

@@ -1,6 +1,14 @@
-//! Start of an instance: it keeps the containers that fit its specification, and creates the others.
+//! Start of an instance of a project.
+//!
+//! The instance keeps the containers that fit its specification, and creates the others, in three
+//! steps. `prepare` pulls images and makes checks while an earlier version still runs. `clear`
+//! stops the outdated containers. `create` creates the new containers, which their supervisors then
+//! start.
 
-use std::{collections::BTreeSet, io};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    io,
+};
 
 use covey_node_logic::supervision::needs_restart;
 use covey_types::agent::{AgentSpec, LogStream, Mount, Project, ProjectService};
@@ -25,6 +33,7 @@ use crate::{
 /// Result of the steps that change no container and no data.
 #[derive(Debug)]
 pub(super) struct Preparation {
+    /// The project with its images resolved, and with the volumes that these images declare.
     pub(super) project: Project,
     pub(super) secrets: AgentSecrets,
     /// Services whose containers stay.
@@ -33,20 +42,22 @@ pub(super) struct Preparation {
     pub(super) volumes: Option<VolumeRecord>,
 }
 
-/// Finds the containers that stay, and gets all that the others need. The services of an earlier
-/// version keep running meanwhile. Cancel safe.
+/// Finds the containers that stay, and gets the images and secrets for the others. The services of
+/// an earlier version keep running meanwhile. Cancel safe.
 pub(super) async fn prepare(
     programs: &RuntimeResources,
     context: RunContext<'_>,
     project: &Project,
     containers: &ProjectContainers,
 ) -> Result<Preparation, ProgramStartError> {
-    let (engine, record, spec) = (&containers.engine, containers.record(), context.spec);
+    let engine = &containers.engine;
+    let record = containers.record();
+    let spec = context.spec;
     let is_update = |kept: &BTreeSet<String>| {
         kept.len() < project.services.len() || needs_restart(&record.spec, spec)
     };
 
-    // No check of a start may end containers that run well.
+    // If all containers stay, the checks are skipped, so that they cannot end a working stack.
     let kept = changes::unchanged(engine, &record, spec, project).await?;
     if !is_update(&kept) {
         let secrets = programs.secrets(&spec.secrets).await.unwrap_or_default();
@@ -56,15 +67,18 @@ pub(super) async fn prepare(
     cleanup::sweep(&programs.ended, programs.node).await?;
     cleanup::make_way(engine, &programs.ended, &spec.name).await?;
     volumes::check_computer(engine, project, programs.node).await?;
+
     let secrets = programs.secrets(&spec.secrets).await?;
     let project = &ImageStore::new(engine.clone(), programs).resolve(project, context.log).await?;
     let (project, volumes) = image_volumes::add(engine, context, project).await?;
     volumes::check_writers(engine, spec, programs.node).await?;
 
+    // The comparison is repeated now that the images are resolved.
     let mut kept = changes::unchanged(engine, &record, spec, &project).await?;
     if is_update(&kept) {
         changes::narrow_for_update(&mut kept, &record, &project, &secrets);
     }
+
     Ok(Preparation { project, secrets, kept, volumes: Some(volumes) })
 }
 
@@ -81,7 +95,8 @@ pub(super) async fn clear(
 
     if !outdated.services.is_empty() {
         let _not_paused = containers.gate.read().await;
-        // After a crash of the node, the stop must not pass for one by hand.
+        // The halt comes first, so that after a crash of the node the stop is not mistaken for a
+        // stop by hand.
         containers.set_halt(|name| !kept.contains(name), Some(Halt::Outdated)).await;
         detached::stop_services(&containers.engine, &programs.stacks, &outdated, context.log)
             .await?;
@@ -91,13 +106,15 @@ pub(super) async fn clear(
         programs.ended.push_containers(&context.spec.name, ids);
     }
 
-    let result = begin_trial.await;
-    Ok(result
-        .map_err(|error| io::Error::other(format!("no snapshot before the update: {error}")))?)
+    begin_trial
+        .await
+        .map_err(|error| io::Error::other(format!("no snapshot before the update: {error}")))?;
+    Ok(())
 }
 
-/// Creates the volumes, the networks and the missing containers, and starts none: a project that
-/// this computer cannot run thus changes no data. Returns the published ports.
+/// Creates the volumes, the networks and the missing containers, and returns the published ports.
+///
+/// No container is started, so a project that this computer cannot run changes no data.
 pub(super) async fn create(
     programs: &RuntimeResources,
     context: RunContext<'_>,
@@ -105,10 +122,13 @@ pub(super) async fn create(
     containers: &ProjectContainers,
     volumes: Option<VolumeRecord>,
 ) -> Result<Vec<AssignedPort>, ProgramStartError> {
-    let (engine, spec) = (&containers.engine, context.spec);
+    let engine = &containers.engine;
+    let spec = context.spec;
     let mut record = StackRecord { spec: spec.clone(), ..StackRecord::clone(&containers.record()) };
     let ports = publish(spec, project, &record).await?;
     let networks = network::ensure(programs, engine, spec, project, &record.prefix).await;
+
+    // If all containers stay, an error of the networks is no reason to end them.
     let Some(volume_record) = volumes else {
         containers.change(|stored| *stored = record).await;
         return Ok(ports);
@@ -116,11 +136,13 @@ pub(super) async fn create(
 
     let networks = networks?;
     if spec.data.is_some() {
-        let (folder, project) = (programs.folders.path(&spec.name), project.clone());
+        let folder = programs.folders.path(&spec.name);
+        let project = project.clone();
         let granted = programs.folders.granted_paths(&spec.name)?;
         let update = spawn_blocking(move || volume_record.update(&folder, &granted, &project));
         update.await.map_err(io::Error::other)??;
     }
+
     let volumes = volumes::prepare(programs, engine, &spec.name, project).await?;
     let plan = ProjectPlan {
         context,
@@ -134,13 +156,18 @@ pub(super) async fn create(
     };
 
     for name in project.stages().concat() {
-        let service = project.services.get(name).filter(|_| !record.services.contains_key(name));
-        let Some(service) = service else { continue };
-        let result = create_container(programs, engine, &plan, name, service).await;
-        let entry = result.map_err(|error| service::start_error(name, error))?;
+        let Some(service) = project.services.get(name) else { continue };
+        if record.services.contains_key(name) {
+            continue;
+        }
+
+        let entry = create_container(programs, engine, &plan, name, service)
+            .await
+            .map_err(|error| service::start_error(name, error))?;
         record.services.insert(name.to_owned(), entry);
         record.has_started = false;
     }
+
     containers.change(|stored| *stored = record).await;
     Ok(ports)
 }
@@ -154,15 +181,22 @@ pub(super) async fn keep_stopped(
     let stack = containers.record().spec.name.clone();
     let mut stopped = programs.agent_api.stopped_services(stack).await;
 
+    // Dependents come first, so that indirect prerequisites are found as well.
     for name in project.stages().concat().into_iter().rev() {
-        let service = project.services.get(name).filter(|_| stopped.iter().all(|it| it != name));
-        for (needed, _) in service.into_iter().flat_map(ProjectService::prerequisites) {
-            stopped.retain(|it| it != needed);
+        let Some(service) = project.services.get(name) else { continue };
+        if stopped.iter().any(|other| other == name) {
+            continue;
+        }
+
+        for (needed, _) in service.prerequisites() {
+            stopped.retain(|other| other != needed);
         }
     }
+
     containers.set_halt(|name| stopped.iter().any(|it| it == name), Some(Halt::Stopped)).await;
 }
 
+/// Creates the container of one service, and returns its entry for the record of the stack.
 async fn create_container(
     programs: &RuntimeResources,
     engine: &Engine,
@@ -172,6 +206,7 @@ async fn create_container(
 ) -> Result<ServiceRecord, ProgramStartError> {
     let RunContext { spec, secrets, log, .. } = plan.context;
     let container = plan.project.container_name(plan.prefix, name);
+
     cleanup::free_name(engine, programs, &container).await?;
     engine.create_service(&container, &plan.creation_body(name, service)).await?;
     inline_files::copy(engine, &container, service, secrets).await?;
@@ -180,21 +215,28 @@ async fn create_container(
     }
     log.write(LogStream::Host, format!("created the container {container}"));
 
-    let created = engine.find_container(&container).await?;
-    let created = created.ok_or_else(|| io::Error::other("its container was removed at once"))?;
+    let Some(created) = engine.find_container(&container).await? else {
+        return Err(io::Error::other("its container was removed at once").into());
+    };
     if spec.outlives_node() {
-        let _absent = tokio::fs::remove_file(programs.stacks.cursor_file(&spec.name, name)).await;
+        // The output cursor of an earlier container, if there is one, no longer applies.
+        let _ = tokio::fs::remove_file(programs.stacks.cursor_file(&spec.name, name)).await;
     } else {
         programs.spawner()?.guard_container(created.id.clone(), Some(engine.socket.clone())).await;
     }
 
-    let ports = spec.ports.iter().zip(plan.ports);
-    let ports = ports.filter(|(port, _)| service.ports.iter().any(|link| link.name == port.name));
+    let mut ports = BTreeMap::new();
+    for (port, assigned) in spec.ports.iter().zip(plan.ports) {
+        if service.ports.iter().any(|link| link.name == port.name) {
+            ports.insert(port.name.clone(), assigned.local.number);
+        }
+    }
+
     Ok(ServiceRecord {
         id: created.id,
         image: created.image,
         secrets: changes::hash_secrets(service, secrets),
-        ports: ports.map(|(port, assigned)| (port.name.clone(), assigned.local.number)).collect(),
+        ports,
         data_paths: data_paths(plan.project, service),
         halt: None,
     })
@@ -206,19 +248,26 @@ async fn publish(
     project: &Project,
     record: &StackRecord,
 ) -> Result<Vec<AssignedPort>, ProgramStartError> {
-    let kept_number =
-        |name: &str| record.services.values().find_map(|it| it.ports.get(name).copied());
-
-    // A number that a container holds would be found in use.
+    // A number that a kept container holds is not probed, because it would be found in use.
     let mut probes = spec.ports.clone();
     for probe in &mut probes {
-        probe.number = probe.number.filter(|_| kept_number(&probe.name).is_none());
+        if kept_number(record, &probe.name).is_some() {
+            probe.number = None;
+        }
     }
+
     let mut ports = ports::publish_project(&probes, project).await?;
     for (assigned, port) in ports.iter_mut().zip(&spec.ports) {
-        assigned.local.number = kept_number(&port.name).unwrap_or(assigned.local.number);
+        if let Some(number) = kept_number(record, &port.name) {
+            assigned.local.number = number;
+        }
     }
     Ok(ports)
+}
+
+/// Returns the number at which a container of `record` already publishes a port.
+fn kept_number(record: &StackRecord, port: &str) -> Option<u16> {
+    record.services.values().find_map(|service| service.ports.get(port).copied())
 }
 
 /// Returns [`ServiceRecord::data_paths`]. A single container mounts all of the data folder.
@@ -226,6 +275,12 @@ fn data_paths(project: &Project, service: &ProjectService) -> BTreeSet<String> {
     if project.standalone {
         return [String::new()].into();
     }
-    let mounts = service.volumes.iter().map(|text| Mount::parse(text));
-    mounts.filter(|it| !it.is_read_only).filter_map(|it| project.data_path(it.source)).collect()
+
+    service
+        .volumes
+        .iter()
+        .map(|text| Mount::parse(text))
+        .filter(|mount| !mount.is_read_only)
+        .filter_map(|mount| project.data_path(mount.source))
+        .collect()
 }

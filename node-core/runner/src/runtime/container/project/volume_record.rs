@@ -1,7 +1,9 @@
 //! Record of the volumes that the images declared at the last start.
 //!
-//! No specification shows these volumes, so only the host can refuse an edit that parts a service
-//! from them. The record is in the data folder, and so follows each move and restore.
+//! If an image declares a volume that the specification does not mount, the node adds an
+//! *anonymous* volume, which is named after the service and the path. No specification shows these
+//! volumes, so only a comparison with this record can refuse an edit that separates a service from
+//! its files. The record is in the data folder, and so follows each move and restore.
 
 use std::{collections::BTreeMap, fs, io, path::Path};
 
@@ -20,9 +22,19 @@ const MAX_SIZE: u64 = 1 << 20;
 #[derive(Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct VolumeRecord(pub(super) BTreeMap<String, BTreeMap<String, String>>);
 
+/// One entry of a [`VolumeRecord`].
+struct RecordedVolume<'a> {
+    service: &'a str,
+    /// Path in the container.
+    path: &'a str,
+    source: &'a str,
+}
+
 impl VolumeRecord {
-    /// Makes this the record of the data `folder`. `project` mounts its volumes already, and
-    /// the paths `granted` lie in place. Blocks.
+    /// Stores this record in the data `folder`, in place of the former record. Blocks.
+    ///
+    /// `project` already mounts the volumes of its images. `granted` lists the data paths whose
+    /// files lie in place, outside of `folder`.
     ///
     /// # Errors
     ///
@@ -35,20 +47,40 @@ impl VolumeRecord {
     ) -> Result<(), ProgramStartError> {
         let file = folder.join(FILE_NAME);
         let former = Self::read(&file)?;
-        if former == *self || former.volumes().chain(self.volumes()).next().is_none() {
+        let has_volumes = former.volumes().chain(self.volumes()).next().is_some();
+        if former == *self || !has_volumes {
             return Ok(());
         }
 
-        let parent = folder.join(Project::VOLUMES_FOLDER);
         self.check_new_volumes(&former, project)?;
-        for (service, path, name) in former.volumes() {
+        former.check_dropped_volumes(folder, granted, project)?;
+
+        let bytes = serde_json::to_vec(self).map_err(io::Error::other)?;
+        Ok(volume::replace_private(&file, &bytes)?)
+    }
+
+    /// Checks that no service of `project` loses the files of an anonymous volume in this record.
+    fn check_dropped_volumes(
+        &self,
+        folder: &Path,
+        granted: &[String],
+        project: &Project,
+    ) -> Result<(), ProgramStartError> {
+        let parent = folder.join(Project::VOLUMES_FOLDER);
+
+        for RecordedVolume { service, path, source: name } in self.volumes() {
+            let is_anonymous = name == Mount::anonymous_name(service, path);
+            if !is_anonymous || project.data_volumes().contains(name) {
+                continue;
+            }
+
             let is_granted = granted.contains(&format!("{}/{name}", Project::VOLUMES_FOLDER));
-            let own_parent = (!is_granted).then_some(&*parent);
-            if *name == Mount::anonymous_name(service, path)
-                && !project.data_volumes().contains(name.as_str())
-                && (is_granted || has_files(&parent.join(name)))
-                && let Some(user) = former.deprived_service(project, own_parent, service, path)
-            {
+            if !is_granted && !has_files(&parent.join(name)) {
+                continue;
+            }
+
+            let own_parent = if is_granted { None } else { Some(parent.as_path()) };
+            if let Some(user) = self.deprived_service(project, own_parent, service, path) {
                 return Err(ProgramStartError::CannotRun(format!(
                     "the service {user} would no longer find the files in {path}: give it the \
                      volume `{name}:{path}`. To give the files up on purpose, first mount them as \
@@ -56,29 +88,24 @@ impl VolumeRecord {
                 )));
             }
         }
-
-        let bytes = serde_json::to_vec(self).map_err(io::Error::other)?;
-        Ok(volume::replace_private(&file, &bytes)?)
+        Ok(())
     }
 
-    /// Checks that no service gets an empty anonymous volume in place of one that it had, as after
-    /// a mistyped path, or with an image that keeps its data elsewhere.
+    /// Checks that no service gets an empty anonymous volume in place of a volume that it had. That
+    /// happens after a mistyped path, or with an image that keeps its data elsewhere.
     fn check_new_volumes(&self, former: &Self, project: &Project) -> Result<(), ProgramStartError> {
-        let is_given_up = |source: &str| {
-            let texts = project.services.values().flat_map(|service| &service.volumes);
-            let mounts: Vec<_> =
-                texts.map(|text| Mount::parse(text)).filter(|it| it.source == source).collect();
-            !mounts.is_empty() && mounts.iter().all(|mount| mount.is_read_only)
-        };
+        for RecordedVolume { service, path, source: name } in self.volumes() {
+            let is_anonymous = name == Mount::anonymous_name(service, path);
+            if !is_anonymous || former.has(service, name) {
+                continue;
+            }
 
-        for (service, path, name) in self.volumes() {
-            let displaced = former.volumes().find(|(owner, _, source)| {
-                *owner == service && !self.has(service, source) && !is_given_up(source)
+            let displaced = former.volumes().find(|old| {
+                old.service == service
+                    && !self.has(service, old.source)
+                    && !is_given_up(project, old.source)
             });
-            if *name == Mount::anonymous_name(service, path)
-                && !former.has(service, name)
-                && let Some((_, _, source)) = displaced
-            {
+            if let Some(RecordedVolume { source, .. }) = displaced {
                 return Err(ProgramStartError::CannotRun(format!(
                     "the service {service} keeps its data in {path}, and would find that empty: give \
                      it the volume `{source}:{path}`. To start empty on purpose, mount that as \
@@ -99,19 +126,22 @@ impl VolumeRecord {
         if !fs::symlink_metadata(file).is_ok_and(|it| it.is_file() && it.len() <= MAX_SIZE) {
             return Ok(Self::default());
         }
+
         Ok(serde_json::from_slice(&fs::read(file)?).unwrap_or_default())
     }
 
-    /// Iterates over the service, the path and the source of each volume.
-    fn volumes(&self) -> impl Iterator<Item = (&String, &String, &String)> {
+    /// Iterates over the volumes of all services.
+    fn volumes(&self) -> impl Iterator<Item = RecordedVolume<'_>> {
         self.0.iter().flat_map(|(service, paths)| {
-            paths.iter().map(move |(path, source)| (service, path, source))
+            paths.iter().map(move |(path, source)| RecordedVolume { service, path, source })
         })
     }
 
-    /// Returns the service that continues `service` without its volume at `path`; `None` if the
-    /// service is removed, or a new named volume adopts the files. `parent` contains the volume;
-    /// it is `None` for a volume of the engine, which cannot be renamed.
+    /// Returns the service that would continue `service` without its volume at `path`; `None` if
+    /// the service is removed, or a new named volume adopts the files.
+    ///
+    /// `parent` is the folder that contains the volume. It is `None` for a volume of the engine,
+    /// which cannot be adopted because it cannot be renamed.
     fn deprived_service<'a>(
         &self,
         project: &'a Project,
@@ -119,22 +149,45 @@ impl VolumeRecord {
         service: &'a str,
         path: &str,
     ) -> Option<&'a str> {
-        let source_in = |service: &str| {
-            let texts = project.services.get(service)?.volumes.iter();
-            let mut mounts = texts.map(|text| Mount::parse(text));
-            Some(mounts.find(|mount| Path::new(mount.target) == Path::new(path))?.source)
-        };
-
         if project.services.contains_key(service) {
-            let is_adopted = source_in(service).is_some_and(|name| {
+            let is_adopted = source_at(project, service, path).is_some_and(|name| {
                 project.is_data_volume(name)
                     && parent.is_some_and(|parent| !parent.join(name).exists())
             });
-            return (!is_adopted).then_some(service);
+            return if is_adopted { None } else { Some(service) };
         }
-        let mut names = project.services.keys().map(String::as_str);
-        names.find(|name| !self.0.contains_key(*name) && source_in(name).is_some())
+
+        // A new service with a mount at the same path counts as the old service under a new name.
+        project
+            .services
+            .keys()
+            .map(String::as_str)
+            .find(|name| !self.0.contains_key(*name) && source_at(project, name, path).is_some())
     }
+}
+
+/// Returns the source of the mount that a service has at `path`.
+fn source_at<'a>(project: &'a Project, service: &str, path: &str) -> Option<&'a str> {
+    for text in &project.services.get(service)?.volumes {
+        let mount = Mount::parse(text);
+        if Path::new(mount.target) == Path::new(path) {
+            return Some(mount.source);
+        }
+    }
+    None
+}
+
+/// Returns `true` if `source` is mounted only read-only, which is how a person gives up its files.
+fn is_given_up(project: &Project, source: &str) -> bool {
+    let mounts: Vec<_> = project
+        .services
+        .values()
+        .flat_map(|service| &service.volumes)
+        .map(|text| Mount::parse(text))
+        .filter(|mount| mount.source == source)
+        .collect();
+
+    !mounts.is_empty() && mounts.iter().all(|mount| mount.is_read_only)
 }
 
 #[cfg(test)]

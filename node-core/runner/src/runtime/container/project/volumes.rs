@@ -1,8 +1,12 @@
 //! Named volumes of a project, as folders in its data folder.
+//!
+//! Because the volumes are plain folders, they are part of each snapshot, and follow the project to
+//! other computers. A new volume is *seeded* as the engine would do it: it gets the files that the
+//! image has at its path. This module also checks the other mounts of a project before a start.
 
 use std::{
     io::{self, ErrorKind},
-    path::{Path, PathBuf},
+    path::Path,
     sync::Arc,
 };
 
@@ -27,18 +31,24 @@ use crate::runtime::{
     resources::RuntimeResources,
 };
 
-/// Name of a volume while it is filled from its image; no volume has a name that begins with a dot.
+/// Name of a volume while it is filled from its image. No real volume's name begins with a dot.
 const DRAFT: &str = ".new";
 
-/// Returns `true` if a service may write to the data folder. A standalone one mounts all of it.
+/// Returns `true` if a service may write to the data folder. A standalone service mounts all of it.
 pub(super) fn writes_data(project: &Project, service: &ProjectService) -> bool {
-    let mut mounts = service.volumes.iter().map(|volume| Mount::parse(volume));
-    project.standalone
-        || mounts.any(|mount| project.data_path(mount.source).is_some() && !mount.is_read_only)
+    if project.standalone {
+        return true;
+    }
+
+    service
+        .volumes
+        .iter()
+        .map(|volume| Mount::parse(volume))
+        .any(|mount| project.data_path(mount.source).is_some() && !mount.is_read_only)
 }
 
-/// Checks that the computer `node` has the disks, shares, paths and engine volumes of a project that
-/// are not data. The engine would create empty ones.
+/// Checks that the computer `node` has the disks, shares, paths and engine volumes that a project
+/// mounts besides its data. The engine would silently replace a missing one by an empty folder.
 pub(super) async fn check_computer(
     engine: &Engine,
     project: &Project,
@@ -53,8 +63,6 @@ pub(super) async fn check_computer(
     }
     engine.create_share_volumes(project).await?;
 
-    let missing =
-        |what: &str| ProgramStartError::CannotRun(format!("there is no {what} on this computer"));
     let paths: Vec<&str> = project.node_paths().collect();
     for path in paths {
         // The engine may reach a path that the node may not look at.
@@ -67,6 +75,7 @@ pub(super) async fn check_computer(
         if source.starts_with('/') || project.is_data_volume(source) {
             continue;
         }
+
         let name = project.engine_source(source);
         match engine.call(Method::GET, &format!("/volumes/{name}"), None).await {
             Ok(_) => {}
@@ -77,17 +86,26 @@ pub(super) async fn check_computer(
     Ok(())
 }
 
+fn missing(what: &str) -> ProgramStartError {
+    ProgramStartError::CannotRun(format!("there is no {what} on this computer"))
+}
+
 /// Checks that no other container writes to the paths and external volumes of an agent.
 pub(super) async fn check_writers(
     engine: &Engine,
     spec: &AgentSpec,
     node: NodeId,
 ) -> Result<(), ProgramStartError> {
-    match engine.other_writer(spec, WriterScope::of(spec, node)).await?.map(|writer| writer.text) {
-        None => Ok(()),
-        Some(conflict) if spec.is_pinned() => Err(ProgramStartError::CannotRun(conflict)),
-        // The agent must not go to another computer, which has the same files but sees no writer.
-        Some(conflict) => Err(io::Error::other(conflict).into()),
+    let Some(writer) = engine.other_writer(spec, WriterScope::of(spec, node)).await? else {
+        return Ok(());
+    };
+
+    if spec.is_pinned() {
+        Err(ProgramStartError::CannotRun(writer.text))
+    } else {
+        // `CannotRun` would send the agent to another computer, which has the same files but sees
+        // no writer.
+        Err(io::Error::other(writer.text).into())
     }
 }
 
@@ -100,7 +118,9 @@ pub(super) async fn prepare(
 ) -> Result<MountSources, ProgramStartError> {
     let sources = find_sources(programs, agent, project).await?;
     let parent = programs.folders.path(agent).join(Project::VOLUMES_FOLDER);
-    if programs.folders.catalog(agent).trial.is_some() {
+
+    let is_update = programs.folders.catalog(agent).trial.is_some();
+    if is_update {
         let (parent, project) = (parent.clone(), project.clone());
         let search = task::spawn_blocking(move || hidden_files(&parent, &project));
         if let Some(reason) = search.await.map_err(io::Error::other)? {
@@ -115,31 +135,46 @@ pub(super) async fn prepare(
         if !is_folder(&parent).await? {
             fs::create_dir(&parent).await?;
         }
-        let path = parent.join(name);
-        if is_folder(&path).await? {
-            continue;
+
+        let exists = is_folder(&parent.join(name)).await?;
+        if !exists && !adopt_anonymous(&parent, project, name).await? {
+            create_volume(programs, engine, agent, project, &parent, name).await?;
         }
-        if adopt_anonymous(&parent, project, name).await? {
-            continue;
-        }
-        let draft = parent.join(DRAFT);
-        // The name has no epoch, so that the next attempt finds the remains of a crash.
-        let seed = format!("covey-seed-{}-{}", programs.node, agent.as_str().replace('/', "."));
-        engine.remove_seed(&seed).await?;
-        let (folders, remains) = (Arc::clone(&programs.folders), draft.clone());
-        task::spawn_blocking(move || folders.remove(&remains))
-            .await
-            .map_err(io::Error::other)??;
-        fs::create_dir(&draft).await?;
-        if let Some((service, target)) = first_use(project, name) {
-            let result = engine.seed(programs, &seed, &draft, service, target).await;
-            engine.remove_seed(&seed).await?;
-            result?;
-        }
-        fs::rename(&draft, &path).await?;
-        folder::sync(&parent)?;
     }
+
     Ok(sources)
+}
+
+/// Creates the volume `name` in `parent`, with the files of the image that uses it first.
+///
+/// The volume is filled as a draft and then renamed, so that a crash leaves no half-filled volume.
+async fn create_volume(
+    programs: &RuntimeResources,
+    engine: &Engine,
+    agent: &Name,
+    project: &Project,
+    parent: &Path,
+    name: &str,
+) -> Result<(), ProgramStartError> {
+    let draft = parent.join(DRAFT);
+
+    // The name has no epoch, so that the next attempt finds and removes the remains of a crash.
+    let seed = format!("covey-seed-{}-{}", programs.node, agent.as_str().replace('/', "."));
+    engine.remove_seed(&seed).await?;
+    let folders = Arc::clone(&programs.folders);
+    let remains = draft.clone();
+    task::spawn_blocking(move || folders.remove(&remains)).await.map_err(io::Error::other)??;
+
+    fs::create_dir(&draft).await?;
+    if let Some((service, target)) = first_use(project, name) {
+        let result = engine.seed(programs, &seed, &draft, service, target).await;
+        engine.remove_seed(&seed).await?;
+        result?;
+    }
+
+    fs::rename(&draft, parent.join(name)).await?;
+    folder::sync(parent)?;
+    Ok(())
 }
 
 /// Checks and returns the sources of the data mounts; see [`MountSources::find`].
@@ -151,43 +186,52 @@ pub(super) async fn find_sources(
     let refusal = |error: io::Error| ProgramStartError::CannotRun(error.to_string());
     check_volume_links(&programs.folders, project).await.map_err(refusal)?;
 
-    let (folders, agent, project) = (Arc::clone(&programs.folders), agent.clone(), project.clone());
+    let folders = Arc::clone(&programs.folders);
+    let (agent, project) = (agent.clone(), project.clone());
     let search = task::spawn_blocking(move || MountSources::find(&folders, &agent, &project));
     search.await.map_err(io::Error::other)?.map_err(refusal)
 }
 
-/// Describes a volume that `parent` lacks so far, and whose mount would cover files of another one.
+/// Describes a volume that `parent` lacks so far, and whose mount would hide the files of an
+/// existing volume.
 fn hidden_files(parent: &Path, project: &Project) -> Option<String> {
-    let may_have_files = |folder: PathBuf| match folder.read_dir() {
-        Ok(mut entries) => entries.next().is_some(),
-        Err(error) => error.kind() == ErrorKind::PermissionDenied,
-    };
-
-    project.services.iter().find_map(|(name, service)| {
-        let mounts = service.volumes.iter().map(|text| Mount::parse(text));
-        let (old, new): (Vec<_>, Vec<_>) = mounts
+    for (name, service) in &project.services {
+        let (old, new): (Vec<_>, Vec<_>) = service
+            .volumes
+            .iter()
+            .map(|text| Mount::parse(text))
             .filter(|mount| project.is_data_volume(mount.source))
             .partition(|mount| parent.join(mount.source).exists());
-        let covers_files = |inner: &Mount<'_>| {
-            old.iter().any(|outer| {
-                let path = Path::new(inner.target).strip_prefix(outer.target);
-                path.is_ok_and(|path| may_have_files(parent.join(outer.source).join(path)))
-            })
-        };
-        let is_renamed =
-            |mount: &Mount<'_>| parent.join(Mount::anonymous_name(name, mount.target)).exists();
 
-        let Mount { source, target, .. } =
-            new.into_iter().find(|mount| !is_renamed(mount) && covers_files(mount))?;
-        Some(format!(
-            "the new volume {source} would hide any files that {name} has at {target}: first mount \
-             it at another path, copy the files, and then add this mount"
-        ))
-    })
+        for Mount { source, target, .. } in new {
+            // A volume that adopts an anonymous volume shows the same files as before.
+            if parent.join(Mount::anonymous_name(name, target)).exists() {
+                continue;
+            }
+
+            if old.iter().any(|outer| may_have_files_at(parent, *outer, target)) {
+                return Some(format!(
+                    "the new volume {source} would hide any files that {name} has at {target}: \
+                     first mount it at another path, copy the files, and then add this mount"
+                ));
+            }
+        }
+    }
+    None
 }
 
-/// Gives the new volume `name` the files of the anonymous volume that was at its path before. Returns
-/// `false` if there is none.
+/// Returns `true` if the volume of `mount` may have files below `target`, a path in the container.
+fn may_have_files_at(parent: &Path, mount: Mount<'_>, target: &str) -> bool {
+    let Ok(inner_path) = Path::new(target).strip_prefix(mount.target) else { return false };
+
+    match parent.join(mount.source).join(inner_path).read_dir() {
+        Ok(mut entries) => entries.next().is_some(),
+        Err(error) => error.kind() == ErrorKind::PermissionDenied,
+    }
+}
+
+/// Gives the new volume `name` the files of the anonymous volume that was at its path before.
+/// Returns `false` if there is no such volume.
 async fn adopt_anonymous(
     parent: &Path,
     project: &Project,
@@ -196,13 +240,16 @@ async fn adopt_anonymous(
     for (service_name, service) in &project.services {
         for text in &service.volumes {
             let mount = Mount::parse(text);
+            if mount.source != name {
+                continue;
+            }
+
             let former = Mount::anonymous_name(service_name, mount.target);
-            if mount.source == name
-                && !project.data_volumes().contains(former.as_str())
-                && is_folder(&parent.join(&former)).await?
-            {
+            let is_still_used = project.data_volumes().contains(former.as_str());
+            if !is_still_used && is_folder(&parent.join(&former)).await? {
                 fs::rename(parent.join(former), parent.join(name)).await?;
                 folder::sync(parent)?;
+                tracing::info!(volume = name, "renamed an anonymous volume");
                 return Ok(true);
             }
         }
@@ -210,8 +257,8 @@ async fn adopt_anonymous(
     Ok(false)
 }
 
-/// Returns `true` for a folder, and `false` for a missing path. A link is an error: a restored snapshot
-/// could otherwise mount any folder of the computer.
+/// Returns `true` for a folder, and `false` for a missing path. A link is an error, because a
+/// restored snapshot could otherwise mount any folder of the computer.
 async fn is_folder(path: &Path) -> Result<bool, ProgramStartError> {
     match fs::symlink_metadata(path).await {
         Ok(metadata) if metadata.is_dir() => Ok(true),
@@ -224,24 +271,33 @@ async fn is_folder(path: &Path) -> Result<bool, ProgramStartError> {
     }
 }
 
-/// Returns the service whose image fills a volume, and the path there: the first one to start,
-/// preferably one that writes to the volume.
+/// Returns the service whose image fills a volume, and the path of the volume in that image.
+///
+/// This is the first service to start that writes to the volume, or else the first that reads it.
 fn first_use<'a>(project: &'a Project, volume: &str) -> Option<(&'a ProjectService, &'a str)> {
-    let services =
-        project.stages().concat().into_iter().filter_map(|name| project.services.get(name));
-    let mounts = services
-        .flat_map(|service| service.volumes.iter().map(move |text| (service, text)))
-        .filter(|(_, text)| Mount::options(text).all(|option| option != "nocopy"))
-        .map(|(service, text)| (service, Mount::parse(text)));
-    let uses = mounts.filter(|(_, mount)| mount.source == volume);
-    let (service, mount) = uses.min_by_key(|(_, mount)| mount.is_read_only)?;
+    let mut uses = Vec::new();
+    for name in project.stages().concat() {
+        let Some(service) = project.services.get(name) else { continue };
+
+        for text in &service.volumes {
+            let mount = Mount::parse(text);
+            let may_copy = Mount::options(text).all(|option| option != "nocopy");
+            if mount.source == volume && may_copy {
+                uses.push((service, mount));
+            }
+        }
+    }
+
+    let (service, mount) = uses.into_iter().min_by_key(|(_, mount)| mount.is_read_only)?;
     Some((service, mount.target))
 }
 
 impl Engine {
     /// Fills an empty `folder` with the files and the owner that the image of a service has at
-    /// `target`. Engines do that only for volumes, so the folder is a volume for a moment, of a
-    /// container that runs no program.
+    /// `target`.
+    ///
+    /// Engines do that only for volumes, so the folder briefly becomes the volume of a container
+    /// that runs no program.
     async fn seed(
         &self,
         programs: &RuntimeResources,
@@ -255,6 +311,7 @@ impl Engine {
         let options = json!({ "type": "none", "o": "bind", "device": folder.to_string_lossy() });
         let volume = json!({ "Name": name, "Driver": "local", "DriverOpts": options });
         self.call(Method::POST, "/volumes/create", Some(&volume)).await?;
+
         let container = json!({
             "Image": service.image_reference(),
             "Entrypoint": [NO_PROGRAM],
@@ -263,6 +320,7 @@ impl Engine {
             "HostConfig": { "Binds": [format!("{name}:{target}")], "NetworkMode": "none" },
         });
         self.create(name, &container).await?;
+
         // Docker copies at the creation, and Podman at the start, before it misses the program.
         match self.start(name).await {
             Err(error) if error.to_string().contains(NO_PROGRAM) => Ok(()),

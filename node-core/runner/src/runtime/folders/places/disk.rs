@@ -1,4 +1,8 @@
-//! Identity of the file system of a place. Device numbers would change with a reboot.
+//! Identity of the file system of a place: a folder of the user that holds data of a stack.
+//!
+//! If a disk is not mounted, or was swapped, the same path shows other files, which must not be
+//! taken for the stack's data. The grant of a place therefore records its file system. Device
+//! numbers cannot serve for that, because they change with a reboot.
 
 use std::{
     fs, io,
@@ -19,23 +23,28 @@ pub(super) struct DiskIdentity {
     mount_point: PathBuf,
     /// UUID, if udev lists one.
     uuid: Option<String>,
+    /// `f_fsid` of `statfs`, if it is stable for this kind of file system.
     fsid: Option<u64>,
 }
 
 impl DiskIdentity {
+    /// Identifies the file system that contains the probed path.
     pub(super) fn of(probe: &PathProbe, table: &MountTable) -> Self {
         let Some(mount) = table.containing(&probe.path) else { return Self::default() };
+
+        let has_stable_fsid = STABLE_FSID_KINDS.contains(&mount.kind.as_str());
         Self {
             mount_point: mount.point.clone(),
             uuid: uuid_of(Path::new(&mount.source)),
-            fsid: STABLE_FSID_KINDS.contains(&mount.kind.as_str()).then_some(probe.file_system),
+            fsid: if has_stable_fsid { Some(probe.file_system) } else { None },
         }
     }
 
-    /// Checks that `path`, which is on the file system `present`, is still on this one.
+    /// Checks that `present`, the file system that `path` is on now, is still this file system.
     pub(super) fn check(&self, present: &Self, path: &Path) -> io::Result<()> {
         self.check_mounted(present, path)?;
 
+        // The most reliable property that is known decides.
         let is_same = match (&self.uuid, &present.uuid) {
             (Some(own), Some(other)) => own == other,
             _ if self.fsid.is_some() => self.fsid == present.fsid,
@@ -44,6 +53,7 @@ impl DiskIdentity {
         if is_same {
             return Ok(());
         }
+
         Err(io::Error::other(format!(
             "the disk at {} is not the one that had {}. Mount that disk, or apply the compose file \
              again if you have replaced it",
@@ -57,6 +67,7 @@ impl DiskIdentity {
         if present.mount_point.starts_with(&self.mount_point) {
             return Ok(());
         }
+
         Err(io::Error::other(format!(
             "the disk at {} is not mounted, and {} is on it. Mount the disk, and the stack \
              continues by itself",
@@ -66,10 +77,17 @@ impl DiskIdentity {
     }
 }
 
+/// Returns the UUID under which udev lists a block device.
 fn uuid_of(device: &Path) -> Option<String> {
-    let device = device.starts_with("/dev").then(|| device.canonicalize())?.ok()?;
-    let mut links = fs::read_dir("/dev/disk/by-uuid").ok()?.flatten();
-    let link =
-        links.find(|link| link.path().canonicalize().is_ok_and(|target| target == device))?;
-    link.file_name().into_string().ok()
+    if !device.starts_with("/dev") {
+        return None;
+    }
+
+    let device = device.canonicalize().ok()?;
+    for link in fs::read_dir("/dev/disk/by-uuid").ok()?.flatten() {
+        if link.path().canonicalize().is_ok_and(|target| target == device) {
+            return link.file_name().into_string().ok();
+        }
+    }
+    None
 }

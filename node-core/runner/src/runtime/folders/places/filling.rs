@@ -1,6 +1,8 @@
 //! Empty and deleted places, which get their files from the snapshot of the data folder.
 //!
-//! The record lists such a place until it is complete, so no scan or start takes it for empty data.
+//! A *place* is a folder, file or volume of the user that is part of a data folder. It is filled
+//! when data moves there from the node's own folder, and when a restore finds it deleted. The
+//! record lists it as unfilled until it is complete, so no scan or start takes it for empty data.
 
 use std::{
     fs, io,
@@ -13,16 +15,27 @@ use covey_types::{ContentId, Name};
 use super::{DiskIdentity, Grants, PlaceGrant, writing::to_io_error};
 use crate::runtime::folders::DataFolders;
 
+/// The trees before and after a filling.
+struct FillingTrees {
+    /// Snapshot of the data folder without the places that are filled.
+    without: ContentId,
+    /// Snapshot of the whole data folder.
+    whole: ContentId,
+}
+
 impl PlaceGrant {
     /// Returns `true` if Covey may create the place after its deletion.
     pub(super) fn may_recreate(&self) -> bool {
         // Without a table of mounts, only the parent folder shows that the disk is there.
         let knows_disk =
             self.disk != DiskIdentity::default() || self.path.parent().is_some_and(Path::is_dir);
-        // A volume with options has another path than a new one of its name.
-        let is_plain = |volume: &String| self.path.ends_with(format!("{volume}/_data"));
+        // A volume with driver options cannot be recreated: a new volume would have another path.
+        let is_plain = self
+            .volume
+            .as_ref()
+            .is_none_or(|volume| self.path.ends_with(format!("{volume}/_data")));
 
-        knows_disk && self.writable.contains(&self.data_path) && self.volume.iter().all(is_plain)
+        knows_disk && is_plain && self.writable.contains(&self.data_path)
     }
 
     /// Returns `true` if the place is missing although its disk is there.
@@ -30,18 +43,23 @@ impl PlaceGrant {
         self.probe(files).is_ok_and(|probe| probe.kind == PathKind::Missing)
     }
 
+    /// Creates the place as an empty folder or file.
     fn create(&self, files: &OutsideFiles) -> io::Result<()> {
         if self.kind == PathKind::Folder {
             return files.create_folder(&self.path);
         }
-        self.path.parent().map_or(Ok(()), |parent| files.create_folder(parent))?;
+
+        if let Some(parent) = self.path.parent() {
+            files.create_folder(parent)?;
+        }
         files.write(&self.path, &[])
     }
 }
 
 impl DataFolders {
-    /// Lets the next repair bring deleted places back, and returns their grants. The caller creates
-    /// those that are volumes.
+    /// Marks deleted places so that the next repair brings them back, and returns their grants.
+    ///
+    /// The caller has to create the places that are volumes.
     pub(crate) fn recover_deleted(&self, name: &Name) -> io::Result<Vec<PlaceGrant>> {
         if !self.has_grants(name) {
             return Ok(Vec::new());
@@ -49,14 +67,18 @@ impl DataFolders {
 
         let agent_entry = self.agent_entry(name);
         let _folder = agent_entry.folder.lock();
-        let (files, mut deleted) = (self.outside()?, self.place_record(name)?.active);
+
+        let files = self.outside()?;
+        let mut deleted = self.place_record(name)?.active;
         deleted.retain(|_, grant| grant.may_recreate() && grant.is_deleted(&files));
         let Some(first) = deleted.values().next() else { return Ok(Vec::new()) };
 
         // A filling that cannot succeed would also block the restore of an earlier snapshot.
         let _guard = self.guard();
-        let is_intact = self.trees_around(name, &deleted).is_ok_and(|[without, whole]| {
-            self.content.verify_changes(without, whole).is_ok_and(|damaged| damaged.is_empty())
+        let is_intact = self.trees_around(name, &deleted).is_ok_and(|trees| {
+            self.content
+                .verify_changes(trees.without, trees.whole)
+                .is_ok_and(|damaged| damaged.is_empty())
         });
         if !is_intact {
             return Err(io::Error::other(format!(
@@ -67,6 +89,7 @@ impl DataFolders {
         }
 
         self.update_places(name, |record| record.unfilled.extend(deleted.keys().cloned()))?;
+        tracing::info!(agent = %name, count = deleted.len(), "restoring deleted places");
         Ok(deleted.into_values().collect())
     }
 
@@ -75,10 +98,13 @@ impl DataFolders {
         let _guard = self.guard();
         let key = grant.data_path.clone();
         let mut grants = Grants::from([(key.clone(), grant)]);
+
         let places = self.locate_for_filling(&grants)?;
-        self.with_update(&places, self.trees_around(name, &grants)?, |update| update.check())?;
+        let trees = self.trees_around(name, &grants)?;
+        self.with_update(&places, trees.without, trees.whole, |update| update.check())?;
         self.check_no_container(&places)?;
 
+        // The repair does the writing, just as it would after a crash from here on.
         self.update_places(name, |record| {
             record.offered.remove(&key);
             record.active.append(&mut grants);
@@ -86,11 +112,14 @@ impl DataFolders {
         })?;
         self.repair_places(name)?;
         self.check_unedited(name)?;
+        tracing::info!(agent = %name, "moved data from the node's folder into a place");
 
         // The place covers the former copy, which is kept if it may have excluded files.
         if self.catalog(name).exclude.is_empty() {
             let copy = self.path(name).join(key);
-            fs::remove_file(&copy).or_else(|_| self.remove(&copy))?;
+            if fs::remove_file(&copy).is_err() {
+                self.remove(&copy)?;
+            }
         }
         Ok(())
     }
@@ -106,19 +135,24 @@ impl DataFolders {
 
         let paths: Vec<PathBuf> = grants.values().map(|grant| grant.path.clone()).collect();
         (self.container_check)(&paths)?;
+
         let files = self.outside()?;
-        for grant in grants.values().filter(|it| it.volume.is_none() && it.is_deleted(&files)) {
-            grant.create(&files)?;
+        for grant in grants.values() {
+            if grant.volume.is_none() && grant.is_deleted(&files) {
+                grant.create(&files)?;
+            }
         }
 
         let _guard = self.guard();
-        let [without, whole] = self.trees_around(name, &grants)?;
+        let FillingTrees { without, whole } = self.trees_around(name, &grants)?;
         let places = self.locate_for_filling(&grants)?;
-        self.make_whole(name, &places, [whole, without], without, TreeOrigin::Snapshot)?;
+        self.make_whole(name, &places, whole, without, without, TreeOrigin::Snapshot)?;
+
         self.update_places(name, |record| record.unfilled.retain(|key| !grants.contains_key(key)))
     }
 
-    /// Returns places that are writable as a whole, as a read-only one is only for its first files.
+    /// Returns the places of `grants` as fully writable, because even a read-only place has to
+    /// receive its first files.
     fn locate_for_filling(&self, grants: &Grants) -> io::Result<Vec<OutsidePlace>> {
         let mut grants = grants.clone();
         for (key, grant) in &mut grants {
@@ -127,13 +161,15 @@ impl DataFolders {
         self.locate(&grants)
     }
 
-    /// Returns the snapshot of the folder without and with some places. The caller holds a guard.
-    fn trees_around(&self, name: &Name, grants: &Grants) -> io::Result<[ContentId; 2]> {
-        let whole = self.catalog(name).folder_snapshot().map(|snapshot| snapshot.files.content);
-        let whole = whole.ok_or_else(|| io::Error::other("it has no snapshot"))?;
+    /// Returns the trees for filling the places of `grants`. The caller holds an eviction guard.
+    fn trees_around(&self, name: &Name, grants: &Grants) -> io::Result<FillingTrees> {
+        let whole = match self.catalog(name).folder_snapshot() {
+            Some(snapshot) => snapshot.files.content,
+            None => return Err(io::Error::other("it has no snapshot")),
+        };
 
         let keys: Vec<&str> = grants.keys().map(String::as_str).collect();
         let without = self.content.replace_paths(whole, &keys, None).map_err(to_io_error)?;
-        Ok([without.content, whole])
+        Ok(FillingTrees { without: without.content, whole })
     }
 }

@@ -1,9 +1,13 @@
 //! New grants, and the copy of their files while another program still uses them.
+//!
+//! Applying or adopting a stack on this computer *grants* its data mounts: it allows the node to
+//! use these folders, files and volumes as *places*, which are parts of the stack's data folder.
+//! The *pre-copy* stores their files in advance, so that the first snapshot is quick.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     io,
-    path::{Path, PathBuf},
+    path::PathBuf,
     sync::Arc,
 };
 
@@ -46,8 +50,8 @@ pub(crate) fn data_sources(project: &Project) -> BTreeMap<String, DataSource<'_>
 }
 
 impl DataFolders {
-    /// Grants the bind mounts of a project that are data, and the volumes whose folders are in
-    /// `volumes`, by source.
+    /// Offers grants for the data mounts of a project: for its bind mounts, and for the volumes in
+    /// `volumes`, which maps their sources to their folders.
     pub(crate) fn grant(
         &self,
         name: &Name,
@@ -55,6 +59,7 @@ impl DataFolders {
         volumes: &BTreeMap<String, PathBuf>,
     ) -> io::Result<()> {
         let record = self.place_record(name)?;
+
         let mut grants = Grants::new();
         for (data_path, DataSource { source, writable }) in data_sources(project) {
             let (path, volume) = match volumes.get(source) {
@@ -63,6 +68,7 @@ impl DataFolders {
                 None => continue,
             };
 
+            // `examine` fills in the kind and the disk.
             let request = PlaceGrant {
                 data_path: data_path.clone(),
                 path,
@@ -79,30 +85,34 @@ impl DataFolders {
         check_separate_volumes(&grants)?;
 
         self.update_places(name, |record| {
+            // An active place may have moved with its engine, or be on a replaced disk.
             for (key, grant) in &grants {
                 if let Some(active) = record.active.get_mut(key) {
                     active.path.clone_from(&grant.path);
                     active.disk = grant.disk.clone();
                 }
             }
-            // All are offered, because the active ones may belong to a removed stack of this name.
+
+            // All grants are offered, because the active grants may belong to a removed stack of
+            // this name.
             record.offered.extend(grants);
             record.offered_set = None;
         })
     }
 
-    /// Makes the places dormant that are gone, and that `project` does not mount. Returns `true` if
-    /// there were any.
+    /// Makes the grants dormant whose places are gone, unless `project` mounts them. Returns `true`
+    /// if there were any.
     pub(crate) fn drop_missing_places(&self, name: &Name, project: &Project) -> io::Result<bool> {
         let agent_entry = self.agent_entry(name);
         let _folder = agent_entry.folder.lock();
+
         let record = self.place_record(name)?;
         let used = record.used_by(project)?;
 
         let mut missing = record.active;
         missing.retain(|key, _| !used.contains_key(key));
-        if missing.is_empty() || record.intent.is_some() || self.catalog(name).is_folder_outdated()
-        {
+        let is_being_written = record.intent.is_some();
+        if missing.is_empty() || is_being_written || self.catalog(name).is_folder_outdated() {
             return Ok(false);
         }
 
@@ -112,34 +122,41 @@ impl DataFolders {
             record.active.retain(|key, _| !missing.contains_key(key));
             record.dormant.extend(missing.clone());
         })?;
+
         Ok(!missing.is_empty())
     }
 
-    /// Withdraws the grants that no start has taken in, and frees their pre-copy.
+    /// Withdraws the grants that no start has activated, and frees their pre-copy.
     pub(crate) fn revoke(&self, name: &Name) -> io::Result<()> {
         self.update_places(name, |record| record.offered.clear())?;
         self.free_precopy(name)
     }
 
-    /// Stores the files of the offered places, so that their first snapshot reads only later changes.
+    /// Stores the files of the offered places, so that their first snapshot reads only changes.
     pub(crate) fn precopy(&self, name: &Name, progress: &Arc<CopyProgress>) -> io::Result<()> {
         let record = self.place_record(name)?;
-        let (mut grants, mut added) = (record.active, record.offered);
+        let mut grants = record.active;
+        let mut added = record.offered;
         added.retain(|key, _| !grants.contains_key(key));
         if added.is_empty() {
             return Ok(());
         }
+
         if self.catalog(name).snapshots.is_empty() {
             self.check_room(name, &added)?;
         }
 
-        // The stamps of the other places must outlast this scan.
+        // The active places are scanned too. They would otherwise lose the stamps by which the next
+        // scan recognizes their unchanged files.
         grants.retain(|_, grant| self.outside().and_then(|files| grant.locate(&files)).is_ok());
         grants.append(&mut added);
-        let [folder, stamp_file] = [PRECOPY, STAMPS].map(|file| self.agent_path(name).join(file));
+
+        let folder = self.agent_path(name).join(PRECOPY);
+        let stamp_file = self.agent_path(name).join(STAMPS);
         create_parents(&folder, &grants)?;
 
-        let (proxy, catalog) = (self.running_proxy()?, self.catalog(name));
+        let proxy = self.running_proxy()?;
+        let catalog = self.catalog(name);
         let source = ScanSource {
             folder: &folder,
             exclude: &catalog.exclude,
@@ -148,9 +165,11 @@ impl DataFolders {
             stamp_file: Some(&stamp_file),
             progress: Some(progress),
         };
+
         let _guard = self.guard();
         let stored = self.content.scan_data(name, source, None).map_err(io::Error::other)?;
         self.content.keep(&precopy_owner(name), &[stored.content]).map_err(io::Error::other)?;
+
         self.remove(&folder)
     }
 
@@ -158,7 +177,9 @@ impl DataFolders {
         self.content.release(&precopy_owner(name)).map_err(io::Error::other)
     }
 
-    /// Completes a grant from the files. Creates a missing place, unless it is the `active` one.
+    /// Checks a requested grant, and completes it with the real path, kind and disk of its place.
+    ///
+    /// A missing place is created, unless it already has an `active` grant.
     fn examine(
         &self,
         name: &Name,
@@ -168,6 +189,7 @@ impl DataFolders {
         let refuse = |reason: &str| {
             io::Error::other(format!("{} cannot be data: {reason}", grant.path.display()))
         };
+
         let files = self.outside()?;
         let mut probe = match active {
             Some(_) => files.probe(&grant.path, 0)?,
@@ -176,8 +198,8 @@ impl DataFolders {
         let table = MountTable::read();
         let disk = DiskIdentity::of(&probe, &table);
 
-        let own = files.probe(&self.root, 0)?.path;
-        if own.starts_with(&probe.path) || probe.path.starts_with(&own) {
+        let own_folder = files.probe(&self.root, 0)?.path;
+        if own_folder.starts_with(&probe.path) || probe.path.starts_with(&own_folder) {
             return Err(refuse("it overlaps Covey's own folder"));
         }
         if let Some(point) = table.missing_above(&probe.path) {
@@ -189,13 +211,13 @@ impl DataFolders {
         let may_move = grant.volume.as_ref().is_some_and(|volume| {
             probe.links.is_empty() || probe.path.ends_with(format!("{volume}/_data"))
         });
-        let is_moved = |active: &PlaceGrant| {
-            may_move && active.volume == grant.volume && active.path != probe.path
-        };
-        if let Some(active) = active.filter(|active| !is_moved(active)) {
-            active.check_path(&probe)?;
-            active.disk.check_mounted(&disk, &active.path)?;
-            active.check_kind(&probe)?;
+        if let Some(active) = active {
+            let is_moved = may_move && active.volume == grant.volume && active.path != probe.path;
+            if !is_moved {
+                active.check_path(&probe)?;
+                active.disk.check_mounted(&disk, &active.path)?;
+                active.check_kind(&probe)?;
+            }
         }
 
         match probe.kind {
@@ -205,7 +227,9 @@ impl DataFolders {
                 return Err(refuse("the engine keeps this volume where Covey cannot see it"));
             }
             PathKind::Missing if self.own_kind(name, &grant) == PathKind::File => {
-                probe.path.parent().map_or(Ok(()), |parent| files.create_folder(parent))?;
+                if let Some(parent) = probe.path.parent() {
+                    files.create_folder(parent)?;
+                }
                 files.write(&probe.path, &[])?;
                 probe.kind = PathKind::File;
             }
@@ -214,14 +238,17 @@ impl DataFolders {
                 probe.kind = PathKind::Folder;
             }
         }
+
         Ok(PlaceGrant { path: probe.path, kind: probe.kind, disk, ..grant })
     }
 
     /// Refuses places that the store has no room for, before hours of copying.
     fn check_room(&self, name: &Name, grants: &Grants) -> io::Result<()> {
         let files = self.outside()?;
-        let size_of = |path: &Path| files.probe(path, u64::MAX).map(|probe| probe.size);
-        let size = grants.values().map(|grant| size_of(&grant.path)).sum::<io::Result<u64>>()?;
+        let mut size: u64 = 0;
+        for grant in grants.values() {
+            size += files.probe(&grant.path, u64::MAX)?.size;
+        }
 
         // An earlier attempt may have stored most of the files.
         let is_first = !self.agent_path(name).join(STAMPS).exists();
@@ -239,6 +266,7 @@ impl DataFolders {
     }
 }
 
+/// Returns the owner under which the content store keeps the pre-copy of an agent.
 fn precopy_owner(name: &Name) -> String {
     format!("precopy/{name}")
 }
@@ -246,15 +274,16 @@ fn precopy_owner(name: &Name) -> String {
 /// Refuses a volume whose folder overlaps another place. A snapshot would have two versions of the
 /// same files, and writing one could make the other unreachable.
 fn check_separate_volumes(grants: &Grants) -> io::Result<()> {
-    let writable = || grants.values().filter(|grant| grant.is_writable());
+    let writable: Vec<&PlaceGrant> = grants.values().filter(|grant| grant.is_writable()).collect();
 
-    for grant in writable() {
+    for grant in &writable {
         let Some(volume) = &grant.volume else { continue };
-        let overlaps = |other: &&PlaceGrant| {
+
+        let overlapping = writable.iter().find(|other| {
             other.volume != grant.volume
                 && (other.path.starts_with(&grant.path) || grant.path.starts_with(&other.path))
-        };
-        if let Some(other) = writable().find(overlaps) {
+        });
+        if let Some(other) = overlapping {
             return Err(io::Error::other(format!(
                 "the volume {volume} shares its files with {}. Mount its folder {} by that path, \
                  or let the inner of the two stay here",

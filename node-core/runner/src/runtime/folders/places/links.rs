@@ -1,6 +1,8 @@
-//! Paths from a compose text, in which containers, snapshots and other users may have put links.
+//! Paths from a compose file, in which containers, snapshots and other users may have put links.
 //!
-//! A path is resolved once, and then opened without following links, so a later swap leads nowhere.
+//! Such a link could make the node read or write any file of the computer. The node therefore does
+//! not follow a link that leads out of a *place*, a folder that holds the data of a stack. A path
+//! is resolved once, and then opened without following links, so a later swap leads nowhere.
 
 use std::{
     io::{self, ErrorKind},
@@ -12,6 +14,9 @@ use covey_types::agent::Project;
 
 use crate::runtime::folders::DataFolders;
 
+/// User id of `root`.
+const ROOT_UID: u32 = 0;
+
 impl DataFolders {
     /// Reads a small file.
     pub(crate) fn read_path(&self, path: &Path) -> io::Result<Vec<u8>> {
@@ -19,34 +24,47 @@ impl DataFolders {
         self.reach(|files| files.read(&target))
     }
 
-    /// Overwrites a file, or creates it with its folders.
+    /// Overwrites a file of the stack in `folder`, or creates it with its parent folders.
     pub(crate) fn write_path(&self, folder: &Path, path: &Path, bytes: &[u8]) -> io::Result<()> {
         let target = self.writable_path(folder, path)?;
         self.reach(|files| {
-            target.parent().map_or(Ok(()), |parent| files.create_folder(parent))?;
+            if let Some(parent) = target.parent() {
+                files.create_folder(parent)?;
+            }
             files.write(&target, bytes)
         })
     }
 
-    /// Resolves the path of a file of the stack in `folder`. Only links on the way to that folder
-    /// are followed, and those of a user must lead to that user's files.
+    /// Resolves the path of a file of the stack in `folder`.
+    ///
+    /// Only links on the way to that folder are followed. A link of a user other than `root` must
+    /// also lead to that user's own files.
     pub(crate) fn writable_path(&self, folder: &Path, path: &Path) -> io::Result<PathBuf> {
-        let (folder, probe) = (self.resolve_path(folder)?, self.resolve_path(path)?);
+        let folder_links = self.resolve_path(folder)?.links;
+        let probe = self.resolve_path(path)?;
 
-        let is_trusted = |link: &(PathBuf, u32)| {
-            folder.links.contains(link) && [0, probe.owner].contains(&link.1)
-        };
-        if probe.links.iter().all(is_trusted) {
-            return Ok(probe.path);
+        for link in &probe.links {
+            let (_, owner) = link;
+            let has_trusted_owner = *owner == ROOT_UID || *owner == probe.owner;
+            if !has_trusted_owner || !folder_links.contains(link) {
+                return Err(refusal("a link", &probe.path));
+            }
         }
-        Err(refusal("a link", &probe.path))
+
+        Ok(probe.path)
     }
 
     /// Checks that no link in a place has redirected a bind mount of `project` since its plan.
     pub(crate) fn check_mount_links(&self, project: &Project) -> io::Result<()> {
-        for (source, record) in project.mounts.iter().filter(|(it, _)| it.starts_with('/')) {
+        for (source, record) in &project.mounts {
+            if !source.starts_with('/') {
+                continue;
+            }
             let Ok(probe) = self.reach(|files| files.probe(source.as_ref(), 0)) else { continue };
-            if probe.path != Path::new(record.real_path.as_ref().unwrap_or(source)) {
+
+            // A changed path is refused only if a link in a place has caused the change.
+            let planned = Path::new(record.real_path.as_ref().unwrap_or(source));
+            if probe.path != planned {
                 self.resolve_path(source.as_ref())?;
             }
         }
@@ -59,16 +77,19 @@ impl DataFolders {
 
         for (name, _) in self.catalogs() {
             let record = self.place_record(&name).unwrap_or_default();
+
             for grant in record.active.values().chain(record.dormant.values()) {
                 let is_written = grant.may_fill || !grant.permitted.is_empty();
                 let has_link = probe.links.iter().any(|(link, _)| {
                     link.parent().is_some_and(|folder| folder.starts_with(&grant.path))
                 });
+
                 if is_written && has_link && !probe.path.starts_with(&grant.path) {
                     return Err(refusal("a link in the data of a stack", &probe.path));
                 }
             }
         }
+
         Ok(probe)
     }
 }

@@ -1,4 +1,8 @@
-//! Need for new grants, and the end of those that no start takes in.
+//! Finds the mounts that need a new grant, and withdraws offered grants that stay unused.
+//!
+//! A *grant* allows the node to use a folder, file or volume of the user as a *place* for the data
+//! of a stack. The plan for a compose file shows which grants it needs. A new grant is only
+//! *offered* until a start uses it, and must not allow more than the stack in effect needs.
 
 use std::{
     collections::BTreeMap,
@@ -18,7 +22,7 @@ use crate::runtime::folders::DataFolders;
 /// Reason why a data mount needs a new grant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum GrantNeed {
-    /// It has no grant, or none for writing.
+    /// The mount has no grant, or no grant for writing.
     Access,
     /// Its data lies in the node's own folder, and would move into the place.
     Fill,
@@ -39,37 +43,52 @@ impl DataFolders {
 
         let mut needs = BTreeMap::new();
         for source in project.mount_sources() {
-            let key = project.data_path(project.data_root_of(source).0);
-            let Some((key, path)) = key.zip(project.data_path(source)) else { continue };
-            let suffices = |grant: PlaceGrant| !project.writes_to(source) || grant.permits(&path);
-            let is_moved = |grant: &PlaceGrant| {
-                volumes.get(source).is_some_and(|folder| self.has_left(grant, folder))
-                    || self.is_on_other_disk(grant)
+            let (root, _) = project.data_root_of(source);
+            let (Some(key), Some(path)) = (project.data_path(root), project.data_path(source))
+            else {
+                continue;
             };
 
-            let need = if source.starts_with('/') && !record.grant_of(&key).is_some_and(suffices) {
+            let is_bind_mount = source.starts_with('/');
+            let has_access = record
+                .grant_of(&key)
+                .is_some_and(|grant| !project.writes_to(source) || grant.permits(&path));
+
+            if is_bind_mount && !has_access {
                 let has_copy = self.has_own_copy(name, &record, &key);
-                Some(if has_copy { GrantNeed::Fill } else { GrantNeed::Access })
-            } else {
-                record.active.get(&key).is_some_and(is_moved).then_some(GrantNeed::Disk)
-            };
-            needs.extend(need.map(|need| (source.to_owned(), need)));
+                let need = if has_copy { GrantNeed::Fill } else { GrantNeed::Access };
+                needs.insert(source.to_owned(), need);
+            } else if let Some(grant) = record.active.get(&key) {
+                let has_moved =
+                    volumes.get(source).is_some_and(|folder| self.has_left(grant, folder));
+                if has_moved || self.is_on_other_disk(grant) {
+                    needs.insert(source.to_owned(), GrantNeed::Disk);
+                }
+            }
         }
+
         Ok(needs)
     }
 
     /// Returns the agents with offered grants.
     pub(crate) fn agents_with_offers(&self) -> Vec<Name> {
-        let folders = fs::read_dir(&self.root).into_iter().flatten().flatten();
-        let names =
-            folders.filter_map(|it| Name::new(&it.file_name().to_str()?.replace('+', "/")).ok());
+        let Ok(entries) = fs::read_dir(&self.root) else { return Vec::new() };
+
+        let mut names = Vec::new();
+        for entry in entries.flatten() {
+            if let Some(directory) = entry.file_name().to_str()
+                && let Ok(name) = Name::new(&directory.replace('+', "/"))
+                && let Ok(record) = self.place_record(&name)
+                && !record.offered.is_empty()
+            {
+                names.push(name);
+            }
+        }
         names
-            .filter(|name| self.place_record(name).is_ok_and(|it| !it.offered.is_empty()))
-            .collect()
     }
 
-    /// Ties the offered grants to the data set of a stack, and withdraws all that its `project` in
-    /// effect does not use.
+    /// Ties the offered grants to the data set of a stack, and withdraws all grants and write
+    /// permissions that its current `project` does not use.
     pub(crate) fn narrow_offers(
         &self,
         name: &Name,
@@ -77,30 +96,36 @@ impl DataFolders {
         project: &Project,
     ) -> io::Result<()> {
         let sources = data_sources(project);
+        let is_home = project.home == Some(self.node);
+
         let mut needs_precopy = true;
         self.update_places(name, |record| {
             record.drop_offers_unless_for(set);
-            let count = record.offered.len();
+            let former_count = record.offered.len();
+
             record.offered.retain(|key, grant| {
                 let Some(source) = sources.get(key) else { return false };
-                let permitted = source.writable.iter().filter(|path| grant.permits(path));
-                grant.permitted = permitted.cloned().collect();
+                grant.permitted =
+                    source.writable.iter().filter(|path| grant.permits(path)).cloned().collect();
                 grant.writable.clone_from(&grant.permitted);
-                project.home == Some(self.node)
+                is_home
             });
 
-            needs_precopy = count > 0 && count == record.offered.len();
-            record.offered_set = (!record.offered.is_empty()).then_some(set);
+            // The pre-copy has the files of all offers, so it is freed if any offer is withdrawn.
+            needs_precopy = former_count > 0 && former_count == record.offered.len();
+            record.offered_set = if record.offered.is_empty() { None } else { Some(set) };
         })?;
 
         if needs_precopy { Ok(()) } else { self.free_precopy(name) }
     }
 
+    /// Returns `true` if a disk is mounted at the place, but not the disk that was granted.
     fn is_on_other_disk(&self, grant: &PlaceGrant) -> bool {
         let Ok(probe) = self.reach(|files| files.probe(&grant.path, 0)) else { return false };
         let disk = DiskIdentity::of(&probe, &MountTable::read());
-        grant.disk.check_mounted(&disk, &grant.path).is_ok()
-            && grant.disk.check(&disk, &grant.path).is_err()
+
+        let is_mounted = grant.disk.check_mounted(&disk, &grant.path).is_ok();
+        is_mounted && grant.disk.check(&disk, &grant.path).is_err()
     }
 
     /// Returns `true` if the `folder` of a volume is no longer the granted one.

@@ -1,4 +1,9 @@
 //! Changes of the set of places: at a start with other mounts, and at the end of a data set.
+//!
+//! A *place* is a folder, file or volume of the user that is part of a data folder, and its *key*
+//! is its path in that data folder. A start activates the grants of the places that it mounts, and
+//! makes the other grants dormant. The node's *own copy* is data for a key that lies in the node's
+//! folder instead of a place; it moves into the place only if the place is empty.
 
 use std::{collections::BTreeSet, io};
 
@@ -26,19 +31,23 @@ impl PlaceRecord {
     pub(super) fn grant_of(&self, key: &str) -> Option<PlaceGrant> {
         let offer = self.offered.get(key);
         let mut grant = self.active.get(key).or(offer).or(self.dormant.get(key))?.clone();
-        grant.permitted.extend(offer.into_iter().flat_map(|offer| offer.permitted.clone()));
+        if let Some(offer) = offer {
+            grant.permitted.extend(offer.permitted.iter().cloned());
+        }
         Some(grant)
     }
 
     /// Withdraws the offered grants if they were made for another data set than `set`.
     pub(super) fn drop_offers_unless_for(&mut self, set: DataSetId) {
-        if self.offered_set.take_if(|own| *own != set).is_some() {
+        if self.offered_set.is_some_and(|offered_set| offered_set != set) {
+            self.offered_set = None;
             self.offered.clear();
         }
     }
 
     /// Returns the grants that `project` uses; fails if it needs more rights than they give.
     pub(super) fn used_by(&self, project: &Project) -> io::Result<Grants> {
+        // No mount names the volumes that only an image declares, so their grants stay in use.
         let mut used = self.active.clone();
         used.retain(|key, _| may_be_image_volume(project, key));
 
@@ -55,6 +64,7 @@ impl PlaceRecord {
             }
             used.insert(key, PlaceGrant { writable: source.writable, ..grant });
         }
+
         Ok(used)
     }
 }
@@ -75,40 +85,50 @@ impl DataFolders {
             return Ok(());
         }
 
+        // Grants and files of another data set belong to an earlier stack of this name.
         self.update_places(name, |record| record.drop_offers_unless_for(start.set))?;
         let folder_set = self.catalog(name).folder.as_ref().map(|folder| folder.version.set);
-        if record.set.into_iter().chain(folder_set).any(|set| set != start.set) {
+        let has_other_set = record.set.is_some_and(|set| set != start.set)
+            || folder_set.is_some_and(|set| set != start.set);
+        if has_other_set {
             self.end_grants(name, folder)?;
         }
         self.repair_places(name)?;
 
+        // Offers count only on the home computer of the stack, and all used places must exist.
         let mut record = self.place_record(name)?;
         if project.home != Some(self.node) {
             record.offered.clear();
         }
         let used = record.used_by(project)?;
         self.locate(&used)?;
+
         let must_write = start.snapshot.is_some() && !self.has_folder_for(name, start);
         if must_write {
             self.include_written_places(name, start, &used)?;
             self.check_places_unused(name)?;
         }
 
+        // If no place is added or dropped, only the record changes.
         let active = self.place_record(name)?.active;
-        if active == used || !must_write && active.keys().eq(used.keys()) {
+        let has_same_places = active.keys().eq(used.keys());
+        if active == used || (has_same_places && !must_write) {
             return self.update_places(name, |record| {
                 record.offered.retain(|key, _| !used.contains_key(key));
                 record.active = used;
             });
         }
 
-        // A trial begins only after the change, so that its way back has the added places.
+        // The trial of an update begins only after the change, so that the snapshot to which a
+        // failed update returns has the added places.
         let start = &DataStart { trial: None, before_update: None, ..start.clone() };
         let request = FolderRequest { start, ..request };
         if must_write {
             self.open_folder(name, folder, request)?;
         }
-        match self.activate(name, folder, request, used)?.first() {
+
+        let occupied = self.activate(name, folder, request, used)?;
+        match occupied.first() {
             None => Ok(()),
             Some(grant) => Err(io::Error::other(format!(
                 "both {} and Covey's copy have files. Put those that you want at the first path, \
@@ -127,11 +147,11 @@ impl DataFolders {
                 continue;
             }
 
-            let offer = record.offered.get(&key);
-            let is_usable = |grant: &PlaceGrant| -> io::Result<bool> {
-                Ok(self.can_fill(name, grant)? || self.replaces_copy(name, grant))
+            let will_use_place = match record.offered.get(&key) {
+                Some(grant) => self.can_fill(name, grant)? || self.replaces_copy(name, grant),
+                None => false,
             };
-            if !offer.map_or(Ok(false), is_usable)? {
+            if !will_use_place {
                 return Err(io::Error::other(format!(
                     "the stack uses Covey's copy {copy} instead of {place}. Rename {place} if it \
                      exists, and apply the stack again: Covey then moves its copy there",
@@ -140,10 +160,11 @@ impl DataFolders {
                 )));
             }
         }
+
         Ok(())
     }
 
-    /// Brings the places of a stopped stack to the snapshot of `start`, and fills the offered places
+    /// Brings the places of a stopped stack to the snapshot of `start`, and fills offered places
     /// with the data that lies in the node's own folder.
     pub(crate) fn write_back(&self, name: &Name, start: &DataStart) -> io::Result<()> {
         let agent_entry = self.agent_entry(name);
@@ -151,6 +172,7 @@ impl DataFolders {
         if folder.has_instance {
             return Err(io::Error::other(format!("{name} has not stopped yet")));
         }
+
         let record = self.place_record(name)?;
         if record.set.is_some_and(|set| set != start.set) {
             return Err(io::Error::other("its folders belong to an earlier stack of this name"));
@@ -158,9 +180,11 @@ impl DataFolders {
 
         self.expect_owners(name, FileOwners::Containers)?;
         self.write_closed(name, &mut folder, start)?;
+
         let mut used = record.offered;
         used.extend(record.active.clone());
-        if used.len() == record.active.len() {
+        let adds_places = used.len() > record.active.len();
+        if !adds_places {
             return Ok(());
         }
 
@@ -168,6 +192,7 @@ impl DataFolders {
         let request = FolderRequest { start, exclude, owners: FileOwners::Containers };
         let occupied = self.activate(name, &mut folder, request, used)?;
         self.revoke(name)?;
+
         match occupied.first() {
             None => Ok(()),
             Some(grant) => Err(io::Error::other(format!(
@@ -192,18 +217,19 @@ impl DataFolders {
         let exclude = &self.catalog(name).exclude.clone();
         let request = FolderRequest { start, exclude, owners: FileOwners::Containers };
         self.open_folder(name, folder, request)?;
-        self.snapshot(name, folder, SnapshotContext::without_instance(SnapshotCause::Stopped))
+        self.snapshot_stopped(name, folder)
     }
 
-    /// Gives up the data folder and its grants. Except for their repair, the places are neither read
-    /// nor written, because Compose may use them again.
+    /// Gives up the data folder and its grants. Except for their repair, the places are neither
+    /// read nor written, because Compose may use them again.
     pub(in crate::runtime::folders) fn end_grants(
         &self,
         name: &Name,
         folder: &mut FolderUse,
     ) -> io::Result<()> {
         self.repair_places(name)?;
-        let (path, catalog) = (self.agent_path(name), self.catalog(name));
+        let path = self.agent_path(name);
+        let catalog = self.catalog(name);
 
         if catalog.folder.is_some() && self.folder_exists(name)? {
             self.check_unused(name)?;
@@ -219,16 +245,22 @@ impl DataFolders {
             // A new stack of this name may have its offers already.
             let PlaceRecord { offered, offered_set, set, .. } = std::mem::take(record);
             if offered_set.is_none() || offered_set != set {
-                (record.offered, record.offered_set) = (offered, offered_set);
+                record.offered = offered;
+                record.offered_set = offered_set;
             }
         })?;
+
+        tracing::info!(agent = %name, "gave up the data folder and its grants");
         self.remove(&path.join(DISCARDED))
     }
 
     /// Snapshots the node's own part of the folder, with the places as they were last seen.
     fn snapshot_own_part(&self, name: &Name) -> io::Result<()> {
         let _guard = self.guard();
-        let (path, catalog, proxy) = (self.path(name), self.catalog(name), self.proxy_for(name)?);
+        let path = self.path(name);
+        let catalog = self.catalog(name);
+        let proxy = self.proxy_for(name)?;
+
         let last = catalog.folder_snapshot().map(|snapshot| snapshot.files.content);
         let active = self.place_record(name)?.active;
         let keys: Vec<&str> = active.keys().map(String::as_str).collect();
@@ -241,30 +273,28 @@ impl DataFolders {
         let own = self.content.scan_data(name, source, last).map_err(io::Error::other)?;
         let whole =
             self.content.replace_paths(own.content, &keys, last).map_err(io::Error::other)?;
-        self.record(
-            name,
-            files_of(whole),
-            SnapshotContext::without_instance(SnapshotCause::Stopped),
-        )
+
+        let context = SnapshotContext::without_instance(SnapshotCause::Stopped);
+        self.record(name, files_of(whole), context)
     }
 
-    /// Extends the next write to all that the stack may have changed elsewhere: places that have
-    /// become writable, and dormant ones that are in use again.
+    /// Extends the next write to everything that the stack may have changed on another node: places
+    /// that have become writable, and dormant places that are in use again.
     fn include_written_places(
         &self,
         name: &Name,
         start: &DataStart,
         used: &Grants,
     ) -> io::Result<()> {
+        let dormant = self.place_record(name)?.dormant;
+
         let mut resumed = BTreeSet::new();
-        for key in self.place_record(name)?.dormant.into_keys() {
-            if let Some(snapshot) = &start.snapshot
-                && self
-                    .content
-                    .has_path(snapshot.files.content, key.as_ref())
-                    .map_err(io::Error::other)?
-            {
-                resumed.insert(key);
+        if let Some(snapshot) = &start.snapshot {
+            let tree = snapshot.files.content;
+            for key in dormant.into_keys() {
+                if self.content.has_path(tree, key.as_ref()).map_err(io::Error::other)? {
+                    resumed.insert(key);
+                }
             }
         }
 
@@ -283,7 +313,7 @@ impl DataFolders {
     /// Makes `used` the places of a folder that needs no write, and leaves it closed.
     ///
     /// Data that lies in the node's own folder moves only into an empty place. Returns the grants
-    /// that stay offered because both have files.
+    /// that stay offered because both the place and the node's folder have files.
     fn activate(
         &self,
         name: &Name,
@@ -291,25 +321,29 @@ impl DataFolders {
         request: FolderRequest<'_>,
         mut used: Grants,
     ) -> io::Result<Vec<PlaceGrant>> {
+        // Places that must receive the node's own copy wait until that copy has a snapshot.
         let record = self.place_record(name)?;
-        let has_own_copy = |key: &String, grant: &mut PlaceGrant| {
-            self.has_own_copy(name, &record, key) && !self.replaces_copy(name, grant)
-        };
-        let copied: Grants = used.extract_if(.., has_own_copy).collect();
+        let to_fill: Grants = used
+            .extract_if(.., |key, grant| {
+                self.has_own_copy(name, &record, key) && !self.replaces_copy(name, grant)
+            })
+            .collect();
 
         self.update_places(name, |record| {
             record.dormant.append(&mut record.active);
             record.dormant.retain(|key, _| !used.contains_key(key));
             record.offered.retain(|key, _| !used.contains_key(key));
-            (record.set, record.active) = (Some(request.start.set), used);
+            record.set = Some(request.start.set);
+            record.active = used;
         })?;
+
         self.repair_places(name)?;
         self.open_folder(name, folder, request)?;
-        self.snapshot(name, folder, SnapshotContext::without_instance(SnapshotCause::Stopped))?;
+        self.snapshot_stopped(name, folder)?;
         self.free_precopy(name)?;
 
         let mut occupied = Vec::new();
-        for grant in copied.into_values() {
+        for grant in to_fill.into_values() {
             if self.can_fill(name, &grant)? {
                 self.fill(name, grant)?;
             } else {
@@ -329,7 +363,8 @@ impl DataFolders {
     /// Returns `true` if the node's own copy can move into the place of `grant`.
     fn can_fill(&self, name: &Name, grant: &PlaceGrant) -> io::Result<bool> {
         let probe = self.outside()?.probe(&grant.path, 1)?;
-        let is_empty = probe.is_empty_folder() || probe.kind == PathKind::File && probe.size == 0;
+        let is_empty_file = probe.kind == PathKind::File && probe.size == 0;
+        let is_empty = is_empty_file || probe.is_empty_folder();
         Ok(is_empty && grant.kind == self.own_kind(name, grant))
     }
 
@@ -346,7 +381,7 @@ impl DataFolders {
         match self.path(name).join(&grant.data_path).symlink_metadata() {
             Ok(copy) if may_move && copy.is_dir() => PathKind::Folder,
             Ok(copy) if may_move && copy.is_file() => PathKind::File,
-            Ok(_) | Err(_) => PathKind::Missing,
+            _ => PathKind::Missing,
         }
     }
 }
@@ -354,6 +389,7 @@ impl DataFolders {
 /// Returns `true` if `key` is named like a volume that the image of a service declares.
 fn may_be_image_volume(project: &Project, key: &str) -> bool {
     let Some((Project::VOLUMES_FOLDER, volume)) = key.split_once('/') else { return false };
-    let is_owner = |service: &String| volume.starts_with(&format!("{service}."));
-    project.data_path(volume).is_some() && project.services.keys().any(is_owner)
+
+    project.data_path(volume).is_some()
+        && project.services.keys().any(|service| volume.starts_with(&format!("{service}.")))
 }

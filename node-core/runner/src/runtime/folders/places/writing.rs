@@ -1,5 +1,8 @@
 //! Writes to places, as transactions with an undo record.
 //!
+//! A *place* is a folder, file or volume of the user that is part of a data folder. It cannot be
+//! replaced by a rename, so its files are changed one by one, after an *intent* has been recorded.
+//!
 //! The write of the catalog commits. Until then, a crash or an error brings the places back to the
 //! snapshot that the catalog names, before anything reads or uses them. Places that another program
 //! has changed meanwhile stay as they are, and become a conflict.
@@ -54,14 +57,16 @@ impl DataFolders {
 
         let fallback = folder.scanned.ok_or_else(|| io::Error::other("it has no snapshot"))?;
         let target = snapshot.files.content;
-        let result = self.with_update(&places, [fallback, target], |update| {
+        let result = self.with_update(&places, fallback, target, |update| {
             update.check()?;
             self.check_places_unused(name)?;
             update.sync()?;
 
+            // Both trees and the intent must be durable before the first file changes.
             let intent = WriteIntent { fallback, target, commit: snapshot.version.clone() };
             self.content.keep(&intent_owner(name), &[fallback, target])?;
             self.update_places(name, |record| record.intent = Some(intent))?;
+
             self.write(PlaceUpdate { exclude, ..update })
         });
 
@@ -80,11 +85,9 @@ impl DataFolders {
         replacement: &Replacement,
     ) -> io::Result<()> {
         let places = self.places(name)?;
-        let is_skipped = |place: &&OutsidePlace| {
-            replacement.paths.first().is_some_and(|path| place.protects(path))
-        };
-        if let Some(place) =
-            places.iter().find(is_skipped).filter(|_| replacement.resolves.is_none())
+        if replacement.resolves.is_none()
+            && let Some(path) = replacement.paths.first()
+            && let Some(place) = places.iter().find(|place| place.protects(path))
         {
             return Err(io::Error::other(format!(
                 "{} is mounted read-only, so Covey never writes there. Download the file from the \
@@ -103,63 +106,76 @@ impl DataFolders {
             return Ok(());
         }
 
+        // The node's own part is missing after a crash between the two renames of a replacement.
         if !self.folder_exists(name)? {
             let agent_entry = self.agent_entry(name);
             let _staging = agent_entry.staging.lock();
-            let content = self.catalog(name).folder_snapshot().map(|it| it.files.content);
+
+            let content =
+                self.catalog(name).folder_snapshot().map(|snapshot| snapshot.files.content);
             self.write_staged(name, content)?;
             self.restore_owners(name, content, FileOwners::Containers)?;
             fs::rename(self.agent_path(name).join(STAGED), self.path(name))?;
             folder::sync(&self.agent_path(name))?;
         }
+
         create_parents(&self.path(name), &active)?;
         self.finish_filling(name)?;
         self.end_intent(name)
     }
 
-    /// Returns the part of a tree that lies in the node's own folder. The caller holds a guard.
+    /// Returns the part of a tree that lies in the node's own folder. The caller holds an eviction
+    /// guard.
     pub(in crate::runtime::folders) fn own_part(
         &self,
         name: &Name,
         tree: ContentId,
     ) -> io::Result<ContentId> {
-        let keys = self.granted_paths(name)?;
-        let keys: Vec<&str> = keys.iter().map(String::as_str).collect();
+        let granted = self.granted_paths(name)?;
+        let keys: Vec<&str> = granted.iter().map(String::as_str).collect();
         if keys.is_empty() {
             return Ok(tree);
         }
-        Ok(self.content.replace_paths(tree, &keys, None).map_err(to_io_error)?.content)
+
+        let without_places = self.content.replace_paths(tree, &keys, None).map_err(to_io_error)?;
+        Ok(without_places.content)
     }
 
-    /// Brings the places to the fallback of an uncommitted write, and deletes its record.
+    /// Ends the recorded write, if there is one, and undoes it unless it was committed.
     fn end_intent(&self, name: &Name) -> io::Result<()> {
         let Some(intent) = self.place_record(name)?.intent else { return Ok(()) };
         let WriteIntent { fallback, target, commit } = intent;
-        let catalog = self.catalog(name);
-        let folder = catalog.folder.as_ref();
 
-        if !folder.is_some_and(|own| own.is_open() && own.version.descends_from(&commit)) {
+        let catalog = self.catalog(name);
+        let is_committed = catalog
+            .folder
+            .as_ref()
+            .is_some_and(|folder| folder.is_open() && folder.version.descends_from(&commit));
+
+        if !is_committed {
             // The target of a replacement is no snapshot before its commit.
             let is_recorded = catalog.tips().any(|tip| tip.version.descends_from(&commit));
             let unused = if is_recorded { fallback } else { target };
             let places = self.places(name)?;
-            self.make_whole(name, &places, [fallback, target], unused, TreeOrigin::OwnScan)?;
+            self.make_whole(name, &places, fallback, target, unused, TreeOrigin::OwnScan)?;
+            tracing::info!(agent = %name, "abandoned an uncommitted write to places");
         }
 
         self.update_places(name, |record| record.intent = None)?;
         self.content.release(&intent_owner(name)).map_err(io::Error::other)
     }
 
-    /// Brings places that are a mixture of two trees to `goal`. If another program has changed them,
-    /// writes nothing, and records the whole folder as edits.
+    /// Brings places that are a mixture of the trees `goal` and `other` to `goal`.
     ///
-    /// The base of these edits is `unused`, the one of the two trees with which the stack does not
-    /// continue. A merge of the edits thus takes no file of that tree along.
+    /// If another program has changed the places, nothing is written, and the whole folder is
+    /// recorded as edits. The base of these edits is `unused`: whichever of the two trees the stack
+    /// does not continue with. A merge of the edits thus takes no file of that tree along.
     pub(super) fn make_whole(
         &self,
         name: &Name,
         places: &[OutsidePlace],
-        [goal, other]: [ContentId; 2],
+        goal: ContentId,
+        other: ContentId,
         unused: ContentId,
         origin: TreeOrigin,
     ) -> io::Result<()> {
@@ -167,7 +183,7 @@ impl DataFolders {
         let _guard = self.guard();
         let present = self.scan_unrepaired(name, goal)?;
 
-        self.with_update(places, [present.content, goal], |update| {
+        self.with_update(places, present.content, goal, |update| {
             if !update.has_foreign_changes(other)? {
                 // An undo needs only the room that it had before.
                 if origin == TreeOrigin::Snapshot {
@@ -182,23 +198,35 @@ impl DataFolders {
             let edits = OutsideEdits { before, crash: None, is_undone: false };
             if !self.catalog(name).is_unchanged(&present) {
                 self.update(name, |catalog| catalog.capture_conflict(&capture, edits))?;
+                tracing::warn!(agent = %name, "another program changed places during a write");
             }
             Ok(())
         })
     }
 
+    /// Calls `operation` with the update that turns `places` from the tree `present` into `target`.
     pub(super) fn with_update(
         &self,
         places: &[OutsidePlace],
-        [present, target]: [ContentId; 2],
+        present: ContentId,
+        target: ContentId,
         operation: impl FnOnce(PlaceUpdate<'_>) -> Result<(), ContentError>,
     ) -> io::Result<()> {
-        let (store, files, origin) = (&self.content, &self.outside()?, TreeOrigin::Snapshot);
-        operation(PlaceUpdate { store, files, places, present, target, origin, exclude: &[] })
-            .map_err(to_io_error)
+        let files = self.outside()?;
+        let update = PlaceUpdate {
+            store: &self.content,
+            files: &files,
+            places,
+            present,
+            target,
+            origin: TreeOrigin::Snapshot,
+            exclude: &[],
+        };
+
+        operation(update).map_err(to_io_error)
     }
 
-    /// Performs an update, until a container starts on its places.
+    /// Performs an update. Fails as soon as a container is found to have started on its places.
     fn write(&self, update: PlaceUpdate<'_>) -> Result<(), ContentError> {
         let checked_at = Cell::new(Instant::now());
         update.write(&|| {
@@ -209,19 +237,21 @@ impl DataFolders {
             }
             Ok(())
         })?;
+
         Ok(self.check_no_container(update.places)?)
     }
 }
 
+/// Returns the owner under which the content store keeps the two trees of an intent.
 fn intent_owner(name: &Name) -> String {
     format!("intent/{name}")
 }
 
 /// Converts an error. The kind `InvalidData` makes a start fetch its snapshot again.
 pub(super) fn to_io_error(error: ContentError) -> io::Error {
-    let is_missing = matches!(error, ContentError::Missing(_));
-    io::Error::new(
-        if is_missing { io::ErrorKind::InvalidData } else { io::ErrorKind::Other },
-        error,
-    )
+    let kind = match error {
+        ContentError::Missing(_) => io::ErrorKind::InvalidData,
+        _ => io::ErrorKind::Other,
+    };
+    io::Error::new(kind, error)
 }

@@ -1,4 +1,8 @@
 //! Process group of a program on Unix: its start, its signals and its end.
+//!
+//! Each program leads a group of its own, whose id is the program's process id. The kernel may
+//! reuse that id once the program is reaped. Where possible, the end of a program is therefore
+//! awaited without reaping it, so that the rest of its group can still be killed safely.
 
 use std::{
     io,
@@ -26,7 +30,8 @@ pub(crate) type EndWatch = AsyncFd<OwnedFd>;
 /// Creates the command that executes `program` under the guard, in a separate process group.
 pub(crate) fn command(guard: &GuardProgram, program: &Path, setup: ProcessSetup) -> Command {
     let mut command: Command = guard.run(program, setup).into();
-    // A new session is a new group too, and the leader of a group cannot start one.
+    // A program with a terminal gets its group by starting a new session, which it could not do as
+    // the leader of a group.
     if !setup.has_terminal {
         command.process_group(0);
     }
@@ -35,8 +40,11 @@ pub(crate) fn command(guard: &GuardProgram, program: &Path, setup: ProcessSetup)
 
 /// Returns the process group that a program leads.
 pub(crate) fn group_of(program: &Child) -> io::Result<Pid> {
-    let group = program.id().and_then(|id| Pid::from_raw(i32::try_from(id).ok()?));
-    group.ok_or_else(|| io::Error::other("the program has no process"))
+    program
+        .id()
+        .and_then(|id| i32::try_from(id).ok())
+        .and_then(Pid::from_raw)
+        .ok_or_else(|| io::Error::other("the program has no process"))
 }
 
 /// Sends a signal to a process group, unless it has ended.
@@ -48,7 +56,9 @@ pub(crate) fn signal_group(group: Pid, signal: GroupSignal) {
         GroupSignal::Pause => Signal::STOP,
         GroupSignal::Resume => Signal::CONT,
     };
-    let _gone_already = kill_process_group(group, signal);
+
+    // The group may have ended already.
+    let _ = kill_process_group(group, signal);
 }
 
 /// Returns a `pidfd` that becomes readable when `process` exits; `None` on systems without one.
@@ -78,12 +88,14 @@ pub(crate) fn watch_end(process: Pid) -> Option<EndWatch> {
 /// Waits until a program has ended. With the descriptor `end` from `watch_end`, the process is not
 /// reaped.
 pub(crate) async fn ended(child: &mut Child, end: Option<&EndWatch>) {
-    match end {
-        Some(end) if end.readable().await.is_ok() => {}
-        Some(_) | None => {
-            let _status = child.wait().await;
-        }
+    if let Some(end) = end
+        && end.readable().await.is_ok()
+    {
+        return;
     }
+
+    // `child` remembers the status for the caller's own `wait`.
+    let _ = child.wait().await;
 }
 
 /// Returns the signal that has ended a process.

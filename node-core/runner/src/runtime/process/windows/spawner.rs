@@ -1,5 +1,8 @@
-//! Start of programs on Windows. The system kills them with their node, so there is no guard, and
-//! nothing could end a lease while the node is suspended.
+//! Start of programs on Windows, with the same interface as the spawner for Unix.
+//!
+//! Windows itself kills the programs when their node dies, so there is no guard process. Without a
+//! guard, nothing could kill a program whose lease ends while the node is suspended. Programs with
+//! a lease are therefore refused.
 
 use std::{
     collections::BTreeMap,
@@ -37,8 +40,12 @@ impl Spawner {
         if until.is_some() {
             return Err(io::Error::other("Covey runs no exclusive programs on Windows"));
         }
+
         let (child, tree) = task::spawn_blocking(move || ProcessTree::spawn(command)).await??;
-        self.0.lock().extend(child.id().map(|id| (id, tree)));
+        if let Some(id) = child.id() {
+            self.0.lock().insert(id, tree);
+        }
+
         Ok(child)
     }
 

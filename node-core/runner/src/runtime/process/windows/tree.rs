@@ -27,10 +27,10 @@ use winsafe::{HPROCESS, co, guard::CloseHandleGuard};
 pub(crate) use super::signal::GroupSignal;
 use crate::{process_guard::GuardProgram, process_setup::ProcessSetup};
 
-/// `true` if the processes of a program can be paused for a snapshot. A pause would not suffice,
-/// because files that a program has locked cannot be read.
+/// Whether the processes of a program can be paused for a snapshot. On Windows a pause would not
+/// help, because files that a program has locked cannot be read.
 pub(crate) const CAN_PAUSE: bool = false;
-/// Exit code of a killed process: that of shells after `SIGKILL`.
+/// Exit code of a killed process. Unix shells report the same code after `SIGKILL`.
 const KILLED: u32 = 137;
 /// Timeout for killed processes to vanish. They execute no more code, but finish their pending I/O.
 const KILL_TIMEOUT: Duration = Duration::from_secs(10);
@@ -75,10 +75,12 @@ impl ProcessTree {
         let job = Job::create_with_limit_info(ExtendedLimitInfo::new().limit_kill_on_job_close())?;
         let child = command.kill_on_drop(true).spawn()?;
         let id = group_of(&child)?;
+
         let process = ChildWrapper::process_handle(&child).ok_or(io::ErrorKind::NotFound)?;
         job.assign_process(process.as_raw_handle() as isize)?;
         let tree = Arc::new(Self { id, job, _first_process: process.try_clone_to_owned()? });
         TREES.lock().insert(id.0, Arc::downgrade(&tree));
+
         resume_process(process)?;
         Ok((child, tree))
     }
@@ -105,20 +107,29 @@ impl ProcessTree {
     fn terminate(&self) -> bool {
         let Ok(processes) = self.open(co::PROCESS::TERMINATE) else { return false };
         for process in &processes {
-            let _gone_already = process.TerminateProcess(KILLED);
+            // The process may have ended already.
+            let _ = process.TerminateProcess(KILLED);
         }
+
         self.job.query_process_id_list().is_ok_and(|ids| ids.is_empty())
     }
 
+    /// Opens the processes of the job with the given access `rights`.
     fn open(&self, rights: co::PROCESS) -> io::Result<Vec<CloseHandleGuard<HPROCESS>>> {
-        let open =
-            |id: usize| Some((id, HPROCESS::OpenProcess(rights, false, id.try_into().ok()?).ok()?));
-        let opened: Vec<_> =
-            self.job.query_process_id_list()?.into_iter().filter_map(open).collect();
-        // An id may have passed to a foreign process before it was opened, but not since.
+        let mut opened = Vec::new();
+        for id in self.job.query_process_id_list()? {
+            if let Ok(process_id) = u32::try_from(id)
+                && let Ok(process) = HPROCESS::OpenProcess(rights, false, process_id)
+            {
+                opened.push((id, process));
+            }
+        }
+
+        // An id may have passed to a foreign process before it was opened. An open handle reserves
+        // the id, so a second list tells reliably which processes belong to the job.
         let members = self.job.query_process_id_list()?;
-        let own = opened.into_iter().filter(|(id, _)| members.contains(id));
-        Ok(own.map(|(_, process)| process).collect())
+        opened.retain(|(id, _)| members.contains(id));
+        Ok(opened.into_iter().map(|(_, process)| process).collect())
     }
 }
 
@@ -132,12 +143,14 @@ impl Drop for ProcessTree {
 /// console of the node does not reach it.
 pub(crate) fn command(_: &GuardProgram, program: &Path, setup: ProcessSetup) -> Command {
     let flags = (co::CREATE::SUSPENDED | co::CREATE::NO_WINDOW).raw();
-    // Stated, because a program would inherit the low priority of a node that is a scheduled task.
+    // The priority is always set, because a node that runs as a scheduled task has a low priority,
+    // which the program would inherit.
     let priority = if setup.has_low_priority {
         co::PRIORITY_CLASS::BELOW_NORMAL
     } else {
         co::PRIORITY_CLASS::NORMAL
     };
+
     let mut command = Command::new(program);
     command.creation_flags(flags | priority.raw());
     command
@@ -161,7 +174,7 @@ pub(crate) fn signal_group(group: Pid, signal: GroupSignal) {
 /// Kills all processes of a program, and waits until they have vanished.
 pub(crate) async fn kill(group: Pid) {
     let deadline = Instant::now() + KILL_TIMEOUT;
-    while !ProcessTree::of(group.0).is_none_or(|tree| tree.terminate()) {
+    while ProcessTree::of(group.0).is_some_and(|tree| !tree.terminate()) {
         if Instant::now() > deadline {
             tracing::warn!(%group, "killed processes have not ended");
             return;
@@ -181,7 +194,8 @@ pub(crate) fn watch_end(_: Pid) -> Option<EndWatch> {
 
 /// Waits until the first process of a program has ended.
 pub(crate) async fn ended(child: &mut Child, _: Option<&EndWatch>) {
-    let _status = child.wait().await;
+    // `child` remembers the status for the caller's own `wait`.
+    let _ = child.wait().await;
 }
 
 /// Returns `None`, because every process ends with a code.
@@ -198,7 +212,7 @@ pub(crate) fn family(group: i32) -> io::Result<BTreeMap<i32, i32>> {
 /// Paused processes; always empty, see [`CAN_PAUSE`].
 pub(crate) type StoppedProcesses = Vec<Pid>;
 
-/// Tree whose pause fails.
+/// Counterpart of the paused processes on Unix. Every attempt to pause them fails.
 #[derive(Debug)]
 pub(crate) struct StoppedFamily(Pid);
 

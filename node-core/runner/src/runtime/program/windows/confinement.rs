@@ -15,6 +15,10 @@ pub(super) fn confine(
     _: &PreparedProgram,
     _: RunPaths,
 ) -> Ready<Result<(), ProgramStartError>> {
-    let refusal = || ProgramStartError::CannotRun("Covey confines no programs on Windows".into());
-    ready(if program.confinement.is_some() { Err(refusal()) } else { Ok(()) })
+    if program.confinement.is_some() {
+        let error = "Covey confines no programs on Windows".to_owned();
+        return ready(Err(ProgramStartError::CannotRun(error)));
+    }
+
+    ready(Ok(()))
 }

@@ -1,4 +1,7 @@
-//! Executable files on Windows, which their extension marks.
+//! Detection of executable files on Windows, where the extension marks a program.
+//!
+//! A specification often comes from a Unix computer, and names its command without an extension.
+//! This module finds the file that such a command means.
 
 use std::{
     env,
@@ -7,8 +10,8 @@ use std::{
 
 /// Extensions that `CreateProcess` executes. `PATHEXT` lists others, which need a shell.
 const EXTENSIONS: [&str; 4] = ["com", "exe", "bat", "cmd"];
-/// Programs of Windows that share only their name with one of Unix: `convert` changes a file system,
-/// and `bash` starts a virtual machine. A command gets them only with their extension.
+/// Windows programs that share only their name with a Unix program: `convert` changes a file
+/// system, and `bash` starts a virtual machine. A command must include the extension to run them.
 const HOMONYMS: [&str; 7] = ["bash", "convert", "expand", "find", "ping", "sort", "timeout"];
 
 /// Returns the files in `folder` that `command` may name, in the order of `PATHEXT`.
@@ -19,21 +22,34 @@ pub(crate) fn candidates(folder: &Path, command: &str) -> Vec<PathBuf> {
     if is_impostor(folder, command) {
         return Vec::new();
     }
+
     let listed = env::var("PATHEXT").unwrap_or_else(|_| EXTENSIONS.join(";")).to_lowercase();
-    let extensions = listed.split(';').map(|extension| extension.trim_start_matches('.'));
-    let extensions = extensions.filter(|extension| EXTENSIONS.contains(extension));
-    let paths = extensions.map(|extension| folder.join(format!("{command}.{extension}")));
-    // Most installers of Python 3 provide only this name.
-    paths.chain((command == "python3").then(|| folder.join("python.exe"))).collect()
+    let mut paths: Vec<PathBuf> = listed
+        .split(';')
+        .map(|extension| extension.trim_start_matches('.'))
+        .filter(|extension| EXTENSIONS.contains(extension))
+        .map(|extension| folder.join(format!("{command}.{extension}")))
+        .collect();
+
+    // Most installers of Python 3 provide only `python.exe`.
+    if command == "python3" {
+        paths.push(folder.join("python.exe"));
+    }
+    paths
 }
 
-/// Returns `true` if `folder` belongs to Windows, and its `command` is not the usual one.
+/// Returns `true` if `folder` belongs to Windows, and its `command` is not the program that a
+/// person means by that name.
 fn is_impostor(folder: &Path, command: &str) -> bool {
-    let is_named = |name| folder.file_name().is_some_and(|own| own.eq_ignore_ascii_case(name));
-    // Without Python from the Microsoft Store, which brings `pip`, these files only advertise it.
-    let is_advertisement = || command.starts_with("python") && !folder.join("pip.exe").exists();
-    (is_named("System32") || is_named("WindowsApps"))
-        && (HOMONYMS.contains(&command) || is_advertisement())
+    let Some(name) = folder.file_name() else { return false };
+    if !name.eq_ignore_ascii_case("System32") && !name.eq_ignore_ascii_case("WindowsApps") {
+        return false;
+    }
+
+    // Unless Python is installed from the Microsoft Store, which also brings `pip`, the `python`
+    // files here only advertise it.
+    let is_advertisement = command.starts_with("python") && !folder.join("pip.exe").exists();
+    HOMONYMS.contains(&command) || is_advertisement
 }
 
 /// Returns `true` for every file, because files have no modes.
@@ -43,12 +59,15 @@ pub(crate) fn may_execute(path: &Path) -> bool {
 
 /// Returns why the system cannot execute a file, and the remedy; `None` if the file is executable.
 pub(crate) fn refusal(path: &Path, name: &str) -> Option<String> {
-    (!has_program_extension(path))
-        .then(|| format!("Windows cannot execute it: name its interpreter, as in `python3 {name}`"))
+    if has_program_extension(path) {
+        return None;
+    }
+    Some(format!("Windows cannot execute it: name its interpreter, as in `python3 {name}`"))
 }
 
 fn has_program_extension(path: &Path) -> bool {
-    path.extension().is_some_and(|own| EXTENSIONS.iter().any(|name| own.eq_ignore_ascii_case(name)))
+    let Some(extension) = path.extension() else { return false };
+    EXTENSIONS.iter().any(|known| extension.eq_ignore_ascii_case(known))
 }
 
 #[cfg(test)]

@@ -9,7 +9,7 @@ use covey_types::{
 };
 use tokio::{process::Command, sync::mpsc};
 
-/// Terminal of a command; none exists.
+/// Counterpart of the Unix terminal. The type has no values, because `open` always fails.
 #[derive(Debug)]
 pub(super) enum PseudoTerminal {}
 

@@ -1,4 +1,7 @@
-//! Commands for single services, on their way to the task that supervises the service.
+//! Commands that start, stop or restart a single service of a stack.
+//!
+//! Only the supervisor of a service touches its container, so a command travels there through a
+//! channel, and its result comes back through another.
 
 use covey_types::agent::ServiceAction;
 use tokio::sync::{mpsc, oneshot};
@@ -10,18 +13,23 @@ use crate::runtime::{container::project::changes::shared_services, workload::NO_
 pub(crate) type ServiceCommand = (ServiceAction, oneshot::Sender<Result<(), String>>);
 
 impl ProjectContainers {
-    /// Returns the commands for a service. One can wait; further senders wait for room.
+    /// Opens the channel on which the supervisor of a service receives its commands.
+    ///
+    /// The channel holds one command; further senders wait for room.
     pub(crate) fn commands(&self, service: &str) -> mpsc::Receiver<ServiceCommand> {
         let (sender, receiver) = mpsc::channel(1);
         self.commands.lock().insert(service.to_owned(), sender);
         receiver
     }
 
-    /// Executes a command. A start gives a container new network interfaces, so the services that
-    /// share them restart too.
+    /// Executes a command for a service.
+    ///
+    /// A start gives a container new network interfaces, so the services that share these
+    /// interfaces are restarted too.
     pub(crate) async fn act(&self, service: &str, action: ServiceAction) -> Result<(), String> {
-        let (record, statuses) = (self.record(), self.statuses());
-        let project = record.project().filter(|it| !it.standalone).ok_or(NO_SERVICES)?;
+        let record = self.record();
+        let statuses = self.statuses();
+        let project = record.project().filter(|project| !project.standalone).ok_or(NO_SERVICES)?;
         if !statuses.contains_key(service) {
             let names: Vec<String> = statuses.into_keys().collect();
             return Err(format!(
@@ -30,9 +38,12 @@ impl ProjectContainers {
             ));
         }
 
-        let was_active = |name: &str| statuses.get(name).is_some_and(|it| it.phase.is_active());
         self.send(service, action).await?;
-        if action == ServiceAction::Stop || action == ServiceAction::Start && was_active(service) {
+
+        // `statuses` still shows the phases from before the command.
+        let was_active = |name: &str| statuses.get(name).is_some_and(|it| it.phase.is_active());
+        let is_redundant_start = action == ServiceAction::Start && was_active(service);
+        if action == ServiceAction::Stop || is_redundant_start {
             return Ok(());
         }
 
@@ -44,6 +55,7 @@ impl ProjectContainers {
         Ok(())
     }
 
+    /// Sends a command to the supervisor of a service, and waits for the result.
     async fn send(&self, service: &str, action: ServiceAction) -> Result<(), String> {
         const NOT_RUNNING: &str = "the stack is starting or stopping";
 

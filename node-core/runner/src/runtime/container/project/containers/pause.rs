@@ -1,6 +1,9 @@
 //! Pause of the services of a project for a snapshot.
+//!
+//! A snapshot is consistent only if nothing writes to the data folder meanwhile. The services that
+//! can write there are therefore frozen, and `resume` reports whether they have stayed frozen.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, sync::Arc};
 
 use covey_os::clock;
 use covey_types::Wall;
@@ -18,24 +21,26 @@ pub(super) struct Pause {
     /// Services that would be paused if they ran.
     ended: Vec<String>,
     since: Wall,
+    /// Keeps services and commands from starting during the pause.
     _gate: OwnedRwLockWriteGuard<()>,
+    /// Keeps the repair of reverse proxies from overlapping with the pause.
     _no_repair: Option<proxies::PausePermit>,
 }
 
 impl ProjectContainers {
     /// Pauses the services that write to the data folder outside of the `idle` paths, and keeps all
-    /// from starting. After an error, no service is paused.
+    /// services from starting. After an error, no service is paused.
     pub(crate) async fn pause(&self, idle: &BTreeSet<String>) -> Result<(), String> {
         // A service that Compose runs would keep writing during the snapshot.
-        if let Some(writer) =
-            self.other_writer.lock().as_ref().filter(|it| !it.duplicates.is_empty())
+        if let Some(writer) = self.other_writer.lock().as_ref()
+            && !writer.duplicates.is_empty()
         {
             return Err(writer.text.clone());
         }
 
         let is_routed = self.record().project().is_some_and(proxies::has_routes);
         let no_repair = if is_routed { proxies::permit_pause().await } else { None };
-        let gate = std::sync::Arc::clone(&self.gate).write_owned().await;
+        let gate = Arc::clone(&self.gate).write_owned().await;
         let mut pause = Pause {
             paused: Vec::new(),
             ended: Vec::new(),
@@ -43,11 +48,12 @@ impl ProjectContainers {
             _gate: gate,
             _no_repair: no_repair,
         };
+
         let mut services = self.record().services.clone();
         services.retain(|_, service| !service.data_paths.is_subset(idle));
-
         let attempts: Vec<_> = services.keys().map(|name| self.pause_service(name)).collect();
         let results = join_all(attempts).await;
+
         let mut failure = None;
         for (name, result) in services.into_keys().zip(results) {
             match result {
@@ -57,30 +63,38 @@ impl ProjectContainers {
             }
         }
 
+        // The pause is stored even after a failure, so that `resume` finds the paused services.
         *self.pause.lock() = Some(pause);
-        match failure {
-            Some(error) => self.resume().await.and(Err(error)),
-            None => Ok(()),
+        if let Some(error) = failure {
+            self.resume().await?;
+            return Err(error);
         }
+        Ok(())
     }
 
     /// Ends the pause. Fails if the watchdog or a person has let a service run during it.
     pub(crate) async fn resume(&self) -> Result<(), String> {
         let Some(pause) = self.pause.lock().take() else { return Ok(()) };
+
         let containers: Vec<_> = pause.paused.iter().map(|name| self.container(name)).collect();
         let requests: Vec<_> = containers.iter().map(InstanceContainer::resume).collect();
-        let mut has_held = !join_all(requests).await.contains(&false);
+        let mut has_held = join_all(requests).await.into_iter().all(|was_paused| was_paused);
         for name in &pause.ended {
             has_held &= self.engine.has_ended(&self.container(name).name).await;
         }
 
+        // A reverse proxy may have dropped its routes to the paused services.
         let record = self.record();
-        let mut paused =
-            pause.paused.iter().filter_map(|name| record.project()?.services.get(name));
-        if paused.any(proxies::is_routed) {
+        let is_routed = pause
+            .paused
+            .iter()
+            .filter_map(|name| record.project()?.services.get(name))
+            .any(proxies::is_routed);
+        if is_routed {
             let refresh = proxies::refresh(self.engine.clone(), self.node, pause.since);
             self.engine.connections.spawn(refresh);
         }
+
         if has_held { Ok(()) } else { Err("a service has run during the pause".to_owned()) }
     }
 

@@ -1,4 +1,7 @@
-//! Facts about the network of a running service that its file does not show.
+//! Facts about the network of a running service that its compose file does not show.
+//!
+//! A service can lose its network when a container that it has joined restarts, and the engine can
+//! silently leave its ports closed. Both are found by inspecting the containers.
 
 use std::{io, time::Duration};
 
@@ -15,22 +18,27 @@ use crate::runtime::{
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 impl ProjectContainers {
-    /// Waits until a container whose namespaces a service has joined, such as a VPN, starts again.
-    /// The service is left without a network then, and only a new container can join the new one.
+    /// Waits for the restart of a container whose namespaces a service has joined, such as a VPN.
+    ///
+    /// The service then has no network, and only a new container can join the new namespaces.
     pub(in crate::runtime::container) async fn until_cut_off(
         &self,
         project: &Project,
     ) -> ExitReason {
-        let mut pairs = Vec::new();
+        let mut joins = Vec::new();
         for (name, service) in &project.services {
-            pairs.extend(service.joined_containers().map(|owner| (name, owner)));
+            joins.extend(service.joined_containers().map(|owner| (name, owner)));
         }
 
         loop {
             sleep(CHECK_INTERVAL).await;
-            for (name, owner) in &pairs {
-                let own_start = running_since(&self.engine, &self.container(name).name).await;
-                if own_start.is_some() && running_since(&self.engine, owner).await > own_start {
+
+            for (name, owner) in &joins {
+                let container = self.container(name).name;
+                if let Some(own_start) = running_since(&self.engine, &container).await
+                    && let Some(owner_start) = running_since(&self.engine, owner).await
+                    && owner_start > own_start
+                {
                     let cause =
                         format!("the service {name} must join the restarted container {owner}");
                     return ProgramStartError::Io(io::Error::other(cause)).into();
@@ -46,24 +54,29 @@ impl InstanceContainer {
     pub(in crate::runtime::container) async fn has_unpublished_ports(&self) -> bool {
         let path = format!("/containers/{}/json", self.name);
         let Ok(found) = self.engine.get::<Value>(&path).await else { return false };
-        let bindings = |pointer: &str| {
-            let ports = found.pointer(pointer).and_then(Value::as_object);
-            ports.into_iter().flatten().filter_map(|(_, bindings)| bindings.as_array()).flatten()
-        };
-        let is_on_loopback = |binding: &Value| {
-            matches!(
-                binding.get("HostIp").and_then(Value::as_str),
-                Some("" | "0.0.0.0" | "127.0.0.1")
-            )
-        };
 
-        found.pointer("/State/Running") == Some(&Value::Bool(true))
-            && bindings("/HostConfig/PortBindings").next().is_some()
-            && !bindings("/NetworkSettings/Ports").any(is_on_loopback)
+        let is_running = found.pointer("/State/Running") == Some(&Value::Bool(true));
+        let requested = port_bindings(&found, "/HostConfig/PortBindings");
+        let opened = port_bindings(&found, "/NetworkSettings/Ports");
+        is_running && !requested.is_empty() && !opened.into_iter().any(is_on_loopback)
     }
 }
 
+/// Returns the bindings of all ports in the map at `pointer` in the description of a container.
+fn port_bindings<'a>(description: &'a Value, pointer: &str) -> Vec<&'a Value> {
+    let Some(Value::Object(ports)) = description.pointer(pointer) else { return Vec::new() };
+    ports.values().filter_map(Value::as_array).flatten().collect()
+}
+
+fn is_on_loopback(binding: &Value) -> bool {
+    let address = binding.get("HostIp").and_then(Value::as_str);
+    matches!(address, Some("" | "0.0.0.0" | "127.0.0.1"))
+}
+
+/// Returns the start time of a container in nanoseconds since 1970; `None` unless it is running.
 async fn running_since(engine: &Engine, container: &str) -> Option<i64> {
-    let found = engine.find_container(container).await.ok()??;
-    found.started_ns().filter(|_| found.is_running())
+    match engine.find_container(container).await {
+        Ok(Some(found)) if found.is_running() => found.started_ns(),
+        _ => None,
+    }
 }

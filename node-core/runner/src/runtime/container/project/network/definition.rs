@@ -1,4 +1,9 @@
 //! Definitions of networks, in the terms of the engines.
+//!
+//! This module translates a network of a compose file into a request for Docker or Podman, and
+//! compares it with the engine's description of a network that already exists.
+
+use std::net::IpAddr;
 
 use covey_types::{
     NodeId,
@@ -11,8 +16,10 @@ use crate::runtime::container::engine::NODE_LABEL;
 /// Driver of a network that states none.
 const DEFAULT_DRIVER: &str = "bridge";
 
-/// Adds the labels of Compose and of the node. A network with a stated name does not become the
-/// node's, and so stays, because other stacks may join it at any time.
+/// Adds the labels of Compose and of the node.
+///
+/// A network with a stated name does not get the node's label, and is therefore never cleaned up,
+/// because other stacks may join it at any time.
 pub(super) fn with_labels(
     mut network: ProjectNetwork,
     key: &str,
@@ -31,16 +38,20 @@ pub(super) fn with_labels(
 
 /// Returns the request that creates a network through the API of Docker.
 pub(super) fn for_docker(name: &str, network: &ProjectNetwork) -> Value {
-    let range = |subnet: &NetworkSubnet| {
-        json!({
+    let mut ranges = Vec::new();
+    for subnet in &network.subnets {
+        ranges.push(json!({
             "Subnet": subnet.subnet,
             "IPRange": subnet.ip_range,
             "Gateway": subnet.gateway,
             "AuxiliaryAddresses": subnet.aux_addresses,
-        })
+        }));
+    }
+    let ipam = if ranges.is_empty() {
+        Value::Null
+    } else {
+        json!({ "Driver": "default", "Config": ranges })
     };
-    let ranges: Vec<Value> = network.subnets.iter().map(range).collect();
-    let ipam = (!ranges.is_empty()).then(|| json!({ "Driver": "default", "Config": ranges }));
 
     json!({
         "Name": name,
@@ -61,44 +72,55 @@ pub(super) fn for_podman(name: &str, network: &ProjectNetwork) -> Option<Value> 
     let is_plain = driver(network) == DEFAULT_DRIVER
         && network.subnets.is_empty()
         && network.driver_opts.is_empty();
-    is_plain.then(|| {
-        json!({
-            "name": name,
-            "driver": DEFAULT_DRIVER,
-            "dns_enabled": true,
-            "internal": network.internal,
-            "ipv6_enabled": network.enable_ipv6,
-            "options": { "isolate": "true" },
-            "labels": network.labels,
-        })
-    })
+    if !is_plain {
+        return None;
+    }
+
+    Some(json!({
+        "name": name,
+        "driver": DEFAULT_DRIVER,
+        "dns_enabled": true,
+        "internal": network.internal,
+        "ipv6_enabled": network.enable_ipv6,
+        "options": { "isolate": "true" },
+        "labels": network.labels,
+    }))
 }
 
-/// Returns the key of the compose file that an existing network does not honour.
+/// Returns the first key of the compose file that an existing network does not honour.
 pub(super) fn difference(network: &ProjectNetwork, existing: &Value) -> Option<&'static str> {
-    let text = |section: &str, key: &str| existing.get(section)?.get(key)?.as_str();
-    let ranges = existing.pointer("/IPAM/Config").and_then(Value::as_array);
-    let has_subnet = |subnet: &NetworkSubnet| {
-        let mut found = ranges.into_iter().flatten().filter_map(|it| it.get("Subnet")?.as_str());
-        found.any(|text| address_range(text) == address_range(&subnet.subnet))
-    };
-    let has_option = |(key, value): (&String, &String)| text("Options", key) == Some(value);
+    if network.external {
+        return None;
+    }
 
-    // Another project may have created the network, with more settings than this one states.
+    // Another project may have created the network, with more settings than this project states.
+    // The defaults of `internal` and `driver` are therefore required only of its own networks.
     let project = network.labels.get(Project::COMPOSE_LABEL).map(String::as_str);
-    let is_own = text("Labels", Project::COMPOSE_LABEL) == project;
+    let is_own = text_in(existing, "Labels", Project::COMPOSE_LABEL) == project;
+
+    if (network.internal || is_own) && network.internal != is_on(existing, "Internal") {
+        return Some("internal");
+    }
+
     let has_driver = existing.get("Driver").is_some_and(|found| found == driver(network));
-    let rules = [
-        (
-            "internal",
-            network.internal == is_on(existing, "Internal") || !network.internal && !is_own,
-        ),
-        ("driver", has_driver || network.driver.is_none() && !is_own),
-        ("enable_ipv6", !network.enable_ipv6 || is_on(existing, "EnableIPv6")),
-        ("ipam", network.subnets.iter().all(has_subnet)),
-        ("driver_opts", network.driver_opts.iter().all(has_option)),
-    ];
-    rules.into_iter().find(|(_, is_met)| !is_met && !network.external).map(|(key, _)| key)
+    if (network.driver.is_some() || is_own) && !has_driver {
+        return Some("driver");
+    }
+
+    if network.enable_ipv6 && !is_on(existing, "EnableIPv6") {
+        return Some("enable_ipv6");
+    }
+
+    if !network.subnets.iter().all(|subnet| has_subnet(existing, subnet)) {
+        return Some("ipam");
+    }
+
+    for (key, value) in &network.driver_opts {
+        if text_in(existing, "Options", key) != Some(value.as_str()) {
+            return Some("driver_opts");
+        }
+    }
+    None
 }
 
 /// Returns `true` if the computer has an address in a network, at which it may serve agents.
@@ -114,15 +136,34 @@ fn is_on(existing: &Value, field: &str) -> bool {
     existing.get(field) == Some(&Value::Bool(true))
 }
 
-/// Returns the significant bits of a subnet and their number, since engines respell subnets.
+/// Returns the text under `key` in one `section` of the description of a network.
+fn text_in<'a>(existing: &'a Value, section: &str, key: &str) -> Option<&'a str> {
+    existing.get(section)?.get(key)?.as_str()
+}
+
+fn has_subnet(existing: &Value, subnet: &NetworkSubnet) -> bool {
+    let Some(Value::Array(ranges)) = existing.pointer("/IPAM/Config") else { return false };
+
+    ranges
+        .iter()
+        .filter_map(|range| range.get("Subnet")?.as_str())
+        .any(|text| address_range(text) == address_range(&subnet.subnet))
+}
+
+/// Returns the prefix of a subnet and its length in bits.
+///
+/// Subnets are compared in this form, because engines change their spelling.
 fn address_range(text: &str) -> Option<(u128, u32)> {
     let (address, length) = text.split_once('/')?;
     let (bits, width) = match address.parse().ok()? {
-        std::net::IpAddr::V4(ip) => (u128::from(ip.to_bits()), u32::BITS),
-        std::net::IpAddr::V6(ip) => (ip.to_bits(), u128::BITS),
+        IpAddr::V4(ip) => (u128::from(ip.to_bits()), u32::BITS),
+        IpAddr::V6(ip) => (ip.to_bits(), u128::BITS),
     };
-    let length = length.parse().ok()?;
-    Some((bits.checked_shr(width.checked_sub(length)?)?, length))
+
+    let prefix_len: u32 = length.parse().ok()?;
+    let host_len = width.checked_sub(prefix_len)?;
+    let prefix = bits.checked_shr(host_len)?;
+    Some((prefix, prefix_len))
 }
 
 #[cfg(test)]

@@ -1,4 +1,8 @@
 //! Creation of the container of a service, in the steps that all versions of the engines accept.
+//!
+//! The request is written for a current Docker. Older versions take only one network at the
+//! creation, and silently ignore some settings of an *endpoint*: the interface of a container in
+//! one network. This module works around these limits, or reports that the engine is too old.
 
 use std::mem;
 
@@ -12,6 +16,8 @@ use crate::runtime::container::engine::{Engine, EngineError};
 const MAC_ADDRESS_VERSION: u32 = 44;
 /// Minor version of the API from which the default route can be chosen: Docker 28.
 const GATEWAY_VERSION: u32 = 48;
+/// JSON pointer to the endpoints in a request, by network.
+const ENDPOINTS: &str = "/NetworkingConfig/EndpointsConfig";
 
 impl Engine {
     /// Creates a container in all networks of its request `body`. Before version 25, Docker takes
@@ -22,12 +28,18 @@ impl Engine {
         body: &Value,
     ) -> Result<(), EngineError> {
         let mut request = body.clone();
+
+        // Only the network of the `NetworkMode` stays in the request. The others are joined later.
         let mode = body.pointer("/HostConfig/NetworkMode").and_then(Value::as_str);
         let mut further = Map::new();
-        if let Some(Value::Object(first)) = request.pointer_mut("/NetworkingConfig/EndpointsConfig")
-        {
-            let all = mem::take(first).into_iter();
-            (*first, further) = all.partition(|(network, _)| Some(network.as_str()) == mode);
+        if let Some(Value::Object(endpoints)) = request.pointer_mut(ENDPOINTS) {
+            for (network, endpoint) in mem::take(endpoints) {
+                if Some(network.as_str()) == mode {
+                    endpoints.insert(network, endpoint);
+                } else {
+                    further.insert(network, endpoint);
+                }
+            }
         }
 
         self.adapt_to_version(&mut request, &further).await?;
@@ -36,37 +48,36 @@ impl Engine {
 
         for (network, endpoint) in further {
             let request = json!({ "Container": name, "EndpointConfig": endpoint });
-            self.call(Method::POST, &format!("/networks/{network}/connect"), Some(&request))
-                .await?;
+            let path = format!("/networks/{network}/connect");
+            self.call(Method::POST, &path, Some(&request)).await?;
         }
         Ok(())
     }
 
     /// Restates or refuses the settings of interfaces that an older engine would ignore.
+    ///
+    /// `further` has the endpoints that are connected after the creation.
     async fn adapt_to_version(
         &self,
         request: &mut Value,
         further: &Map<String, Value>,
     ) -> Result<(), EngineError> {
-        let first = request.pointer("/NetworkingConfig/EndpointsConfig").and_then(Value::as_object);
-        let first = first.cloned().unwrap_or_default();
-        let stated = |endpoints: &Map<String, Value>, field: &str| {
-            endpoints.values().filter_map(|it| it.get(field)).find(|it| !it.is_null()).cloned()
-        };
-        let too_old = |key: &str, version: u32| {
-            Err(EngineError::Reported(format!("{key} needs Docker {version} or later")))
-        };
+        let first =
+            request.pointer(ENDPOINTS).and_then(Value::as_object).cloned().unwrap_or_default();
 
-        let has_gateway = stated(&first, "GwPriority").or(stated(further, "GwPriority")).is_some();
+        let has_gateway = stated_setting(&first, "GwPriority").is_some()
+            || stated_setting(further, "GwPriority").is_some();
         if has_gateway && self.api_version().await? < GATEWAY_VERSION {
-            return too_old("`gw_priority`", 28);
+            return Err(too_old("`gw_priority`", 28));
         }
-        if stated(further, "MacAddress").is_some()
-            && self.api_version().await? < MAC_ADDRESS_VERSION
-        {
-            return too_old("`mac_address` in a second network", 25);
+
+        let has_further_address = stated_setting(further, "MacAddress").is_some();
+        if has_further_address && self.api_version().await? < MAC_ADDRESS_VERSION {
+            return Err(too_old("`mac_address` in a second network", 25));
         }
-        if let Some(address) = stated(&first, "MacAddress")
+
+        // An older engine expects the MAC address of the first interface at the top of the request.
+        if let Some(address) = stated_setting(&first, "MacAddress")
             && self.api_version().await? < MAC_ADDRESS_VERSION
             && let Value::Object(fields) = request
         {
@@ -79,6 +90,7 @@ impl Engine {
     async fn add_image_label(&self, request: &mut Value) -> Result<(), EngineError> {
         let image = request.get("Image").and_then(Value::as_str).unwrap_or_default();
         let path = format!("/images/{image}/json");
+
         if let Some(Value::Object(labels)) = request.get_mut("Labels")
             && labels.contains_key(Project::COMPOSE_LABEL)
             && let Some(id) = self.get::<Value>(&path).await?.get("Id")
@@ -89,9 +101,25 @@ impl Engine {
     }
 
     /// Returns the minor version of the engine's API, such as 41 for 1.41.
+    ///
+    /// A version in an unknown format counts as the newest.
     async fn api_version(&self) -> Result<u32, EngineError> {
         let description: Value = self.get("/version").await?;
         let version = description.get("ApiVersion").and_then(Value::as_str);
-        Ok(version.and_then(|text| text.strip_prefix("1.")?.parse().ok()).unwrap_or(u32::MAX))
+        let minor = version.and_then(|text| text.strip_prefix("1.")?.parse::<u32>().ok());
+        Ok(minor.unwrap_or(u32::MAX))
     }
+}
+
+/// Returns the first value that one of the `endpoints` has for `field`.
+fn stated_setting(endpoints: &Map<String, Value>, field: &str) -> Option<Value> {
+    endpoints
+        .values()
+        .filter_map(|endpoint| endpoint.get(field))
+        .find(|value| !value.is_null())
+        .cloned()
+}
+
+fn too_old(setting: &str, needed_version: u32) -> EngineError {
+    EngineError::Reported(format!("{setting} needs Docker {needed_version} or later"))
 }

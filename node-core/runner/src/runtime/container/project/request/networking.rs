@@ -1,4 +1,8 @@
 //! Networks, ports and host names in the request that creates a container.
+//!
+//! Besides the settings of the compose file, a container gets what connects it to the cluster: a
+//! port on loopback for the node's gateway, and host names that lead through the node to the agents
+//! that the project depends on.
 
 use std::{
     collections::BTreeMap,
@@ -17,21 +21,26 @@ const NODE_NAME: &str = "host.docker.internal";
 impl ProjectPlan<'_> {
     /// Returns the field `NetworkMode`; `None` for the default of the engine.
     pub(super) fn network_mode(&self, service: &ProjectService) -> Option<String> {
-        Some(match &service.network {
+        match &service.network {
             ServiceNetwork::Project => {
-                self.project.network_name(self.prefix, service.endpoints().first()?.0)
+                let endpoints = service.endpoints();
+                let (key, _) = endpoints.first()?;
+                Some(self.project.network_name(self.prefix, key))
             }
             ServiceNetwork::Bridge => {
-                let special_mode = self.bridge_route_of(service).and_then(|it| it.network_mode);
-                special_mode.or(self.project.compose_name.as_ref().map(|_| "bridge"))?.to_owned()
+                match self.bridge_route_of(service).and_then(|route| route.network_mode) {
+                    Some(special_mode) => Some(special_mode.to_owned()),
+                    None if self.project.compose_name.is_some() => Some("bridge".to_owned()),
+                    None => None,
+                }
             }
-            ServiceNetwork::Host => "host".to_owned(),
-            ServiceNetwork::None => "none".to_owned(),
+            ServiceNetwork::Host => Some("host".to_owned()),
+            ServiceNetwork::None => Some("none".to_owned()),
             ServiceNetwork::Service(owner) => {
-                format!("container:{}", self.project.container_name(self.prefix, owner))
+                Some(format!("container:{}", self.project.container_name(self.prefix, owner)))
             }
-            ServiceNetwork::Container(name) => format!("container:{name}"),
-        })
+            ServiceNetwork::Container(name) => Some(format!("container:{name}")),
+        }
     }
 
     /// Returns the field `EndpointsConfig`: the interfaces of a service, by network.
@@ -42,7 +51,9 @@ impl ProjectPlan<'_> {
     ) -> BTreeMap<String, Value> {
         let mut endpoints = BTreeMap::new();
         for (key, mut endpoint) in service.endpoints() {
+            // Other services reach this service by its name.
             endpoint.aliases.insert(name.to_owned());
+
             let has_address = endpoint.ipv4_address.is_some()
                 || endpoint.ipv6_address.is_some()
                 || !endpoint.link_local_ips.is_empty();
@@ -51,6 +62,8 @@ impl ProjectPlan<'_> {
                 "IPv6Address": endpoint.ipv6_address,
                 "LinkLocalIPs": endpoint.link_local_ips,
             });
+            let priority =
+                if endpoint.gw_priority == 0 { None } else { Some(endpoint.gw_priority) };
 
             let settings = json!({
                 "Aliases": endpoint.aliases,
@@ -58,55 +71,59 @@ impl ProjectPlan<'_> {
                 "IPAMConfig": has_address.then_some(addresses),
                 "MacAddress": endpoint.mac_address,
                 "DriverOpts": endpoint.driver_opts,
-                "GwPriority": Some(endpoint.gw_priority).filter(|priority| *priority != 0),
+                "GwPriority": priority,
             });
             endpoints.insert(self.project.network_name(self.prefix, key), settings);
         }
+
         endpoints
     }
 
-    /// Returns the addresses on the computer by the port in the container, such as `80/tcp`.
+    /// Returns the field `PortBindings`: the addresses on the computer for each port of the
+    /// container, such as `80/tcp`.
     pub(super) fn port_bindings(&self, service: &ProjectService) -> BTreeMap<String, Vec<Value>> {
         let mut bindings = BTreeMap::<String, Vec<Value>>::new();
         if !service.network.publishes_ports() {
             return bindings;
         }
-        let mut add = |port: String, address: Option<IpAddr>, number: Option<u16>| {
-            let address = address.map(|ip| ip.to_string()).unwrap_or_default();
-            let number = number.map(|number| number.to_string()).unwrap_or_default();
-            bindings
-                .entry(port)
-                .or_default()
-                .push(json!({ "HostIp": address, "HostPort": number }));
-        };
 
         for binding in &service.bindings {
             for (number, target) in binding.pairs() {
-                add(format!("{target}/{}", binding.protocol), binding.address, number);
+                let port = format!("{target}/{}", binding.protocol);
+                bindings.entry(port).or_default().push(host_binding(binding.address, number));
             }
         }
 
-        // The gateway needs a way in, also where the service has no binding for it.
+        // The gateway must reach each port of the agent, even if the service has no binding for it.
         for (port, assigned_port) in self.context.spec.ports.iter().zip(self.ports) {
-            if service.ports.iter().any(|link| link.name == port.name)
-                && self.project.bound_number(port).is_none()
-            {
+            let is_own = service.ports.iter().any(|link| link.name == port.name);
+            if is_own && self.project.bound_number(port).is_none() {
                 let target = format!("{}/tcp", assigned_port.own_number());
-                add(target, Some(Ipv4Addr::LOCALHOST.into()), Some(assigned_port.local.number));
+                let binding = host_binding(
+                    Some(Ipv4Addr::LOCALHOST.into()),
+                    Some(assigned_port.local.number),
+                );
+                bindings.entry(target).or_default().push(binding);
             }
         }
+
         bindings
     }
 
-    /// Returns the stated host names, and those of the agents that the project depends on. A service
-    /// of the same name hides such an agent.
+    /// Returns the stated host names, and the names of the agents that the project depends on.
+    ///
+    /// A service of the same name hides such an agent.
     pub(super) fn extra_hosts(&self, service: &ProjectService) -> Vec<String> {
         let Some(address) = self.node_address(service) else { return service.extra_hosts.clone() };
-        let resolve = |host: &String| match host.strip_suffix(HOST_GATEWAY) {
-            Some(name) => format!("{name}:{address}"),
-            None => host.clone(),
-        };
-        let mut hosts: Vec<String> = service.extra_hosts.iter().map(resolve).collect();
+
+        let mut hosts = Vec::new();
+        for host in &service.extra_hosts {
+            match host.strip_suffix(HOST_GATEWAY) {
+                Some(name) => hosts.push(format!("{name}:{address}")),
+                None => hosts.push(host.clone()),
+            }
+        }
+
         let is_on_bridge = service.network == ServiceNetwork::Bridge;
         if is_on_bridge {
             hosts.push(format!("{NODE_NAME}:{address}"));
@@ -119,16 +136,18 @@ impl ProjectPlan<'_> {
                 hosts.push(format!("{agent}:{address}"));
             }
         }
+
         hosts
     }
 
     /// Returns the address at which a service reaches the node.
     fn node_address(&self, service: &ProjectService) -> Option<&str> {
         match service.network {
-            ServiceNetwork::Project => {
-                let mut keys = service.endpoints().into_iter().map(|(key, _)| key);
-                keys.find_map(|key| self.networks.node_addresses.get(key)).map(String::as_str)
-            }
+            ServiceNetwork::Project => service
+                .endpoints()
+                .into_iter()
+                .find_map(|(key, _)| self.networks.node_addresses.get(key))
+                .map(String::as_str),
             ServiceNetwork::Bridge => self.bridge_route_of(service).map(|it| it.address.as_str()),
             ServiceNetwork::Host => Some("127.0.0.1"),
             ServiceNetwork::None | ServiceNetwork::Service(_) | ServiceNetwork::Container(_) => {
@@ -140,9 +159,17 @@ impl ProjectPlan<'_> {
     /// Returns the route to the node for a service in the default network. A route with a special
     /// network mode opens all of loopback, so only a service that connects to agents gets it.
     fn bridge_route_of(&self, service: &ProjectService) -> Option<&NodeRoute> {
+        let route = self.networks.bridge_route.as_ref()?;
         let connects_to_agents = !self.context.spec.depends_on.is_empty()
             || service.extra_hosts.iter().any(|host| host.ends_with(HOST_GATEWAY));
-        let route = self.networks.bridge_route.as_ref();
-        route.filter(|route| route.network_mode.is_none() || connects_to_agents)
+
+        if route.network_mode.is_none() || connects_to_agents { Some(route) } else { None }
     }
+}
+
+/// Returns one entry of `PortBindings`. The engine chooses a missing address or port itself.
+fn host_binding(address: Option<IpAddr>, number: Option<u16>) -> Value {
+    let host_ip = address.map(|ip| ip.to_string()).unwrap_or_default();
+    let host_port = number.map(|number| number.to_string()).unwrap_or_default();
+    json!({ "HostIp": host_ip, "HostPort": host_port })
 }

@@ -1,4 +1,7 @@
 //! Health check, log and further options in the request that creates a container.
+//!
+//! The *options* of a service are keys of its compose file that are already translated to fields of
+//! the engine's API. They are merged into the request last.
 
 use covey_types::agent::{ProjectService, ServiceNetwork};
 use serde_json::{Value, json};
@@ -21,7 +24,6 @@ impl ProjectPlan<'_> {
         }
 
         let check = &service.health;
-        let nanoseconds = |ms: Option<u64>| ms.map(|ms| ms.saturating_mul(1_000_000));
         json!({
             "Test": check.test,
             "Interval": nanoseconds(check.every_ms),
@@ -31,10 +33,14 @@ impl ProjectPlan<'_> {
         })
     }
 
-    /// Returns the field `LogConfig` of a service without `logging`; `None` for the engine's default.
+    /// Returns the field `LogConfig` of a service without `logging`; `None` for the engine's
+    /// default.
     pub(super) fn default_log(&self) -> Option<Value> {
-        (!self.is_compose_on_docker())
-            .then(|| json!({ "Type": "json-file", "Config": { "max-size": LOG_SIZE } }))
+        if self.is_compose_on_docker() {
+            return None;
+        }
+
+        Some(json!({ "Type": "json-file", "Config": { "max-size": LOG_SIZE } }))
     }
 
     /// Returns the request `body` with the options of a service.
@@ -50,11 +56,14 @@ impl ProjectPlan<'_> {
 
             let section = if ProjectService::is_host_option(field) { "/HostConfig" } else { "" };
             let Some(Value::Object(fields)) = body.pointer_mut(section) else { continue };
+
+            // Two objects are merged; any other option replaces the field.
             match (fields.entry(field.as_str()).or_insert(Value::Null), value) {
                 (Value::Object(entries), Value::Object(further)) => entries.extend(further),
                 (entry, value) => *entry = value,
             }
         }
+
         body
     }
 
@@ -68,12 +77,18 @@ impl ProjectPlan<'_> {
             return value.clone();
         };
 
-        let (service, rest) = text.split_at(text.find(':').unwrap_or(text.len()));
-        format!("{marker}{}{rest}", self.project.container_name(self.prefix, service)).into()
+        let name_len = text.find(':').unwrap_or(text.len());
+        let (service, rest) = text.split_at(name_len);
+        let container = self.project.container_name(self.prefix, service);
+        Value::String(format!("{marker}{container}{rest}"))
     }
 
     /// Returns `true` if the engine's own checks and logs apply. Podman needs systemd for both.
     fn is_compose_on_docker(&self) -> bool {
         self.project.compose_name.is_some() && !self.is_podman
     }
+}
+
+fn nanoseconds(milliseconds: Option<u64>) -> Option<u64> {
+    milliseconds.map(|ms| ms.saturating_mul(1_000_000))
 }

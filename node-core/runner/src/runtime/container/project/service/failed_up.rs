@@ -1,7 +1,8 @@
-//! Return of a service after a `docker compose up` that has failed halfway.
+//! Recovery of a service after a `docker compose up` that has failed halfway.
 //!
-//! Compose replaces a container, and then gives up because a service that writes data has no health
-//! check in the engine. The replacement never starts, so it has no files to lose.
+//! A person may run Compose on a stack that Covey manages. Compose replaces a container, and then
+//! gives up because a service that writes data has no health check in the engine. The replacement
+//! never starts, so it has no files to lose, and can be removed.
 
 use std::time::Duration;
 
@@ -10,7 +11,10 @@ use hyper::Method;
 use tokio::time::sleep;
 
 use super::RunningService;
-use crate::runtime::container::{inspection::Inspection, project::volumes};
+use crate::runtime::{
+    container::{inspection::Inspection, project::volumes},
+    stack_table::StackRecord,
+};
 
 /// Time for Compose to replace its other containers, and to start those that it can.
 const COMPOSE_TIME: Duration = Duration::from_secs(30);
@@ -25,6 +29,7 @@ impl RunningService<'_> {
         if self.stuck_replacement().await.is_none() {
             return Ok(());
         }
+
         sleep(COMPOSE_TIME).await;
         let Some(stuck) = self.stuck_replacement().await else { return Ok(()) };
 
@@ -33,28 +38,43 @@ impl RunningService<'_> {
         if engine.call(Method::DELETE, &format!("/containers/{}", stuck.id), None).await.is_err() {
             return Ok(());
         }
+
         let error = format!("`docker compose up` replaced {}, and did not start it", self.name);
         self.log.write(LogStream::Host, error.clone());
 
-        let (spec, node) = (self.project.context.spec, self.project.programs.node);
-        let may_start = volumes::check_writers(engine, spec, node).await.is_ok();
+        let spec = self.project.context.spec;
+        let may_start =
+            volumes::check_writers(engine, spec, self.project.programs.node).await.is_ok();
         if may_start { Err(ExitReason::NotStarted { error }) } else { Ok(()) }
     }
 
+    /// Returns the container that Compose has created in place of this service, but cannot start.
     async fn stuck_replacement(&self) -> Option<Inspection> {
-        let (project, record) = (self.project.project, self.containers().record());
-        project.services.values().flat_map(ProjectService::prerequisites).find(
-            |(name, condition)| {
-                let entry = record.services.get(*name);
-                *condition == ServiceCondition::Healthy
-                    && entry.is_some_and(|it| it.halt.is_none() && !it.data_paths.is_empty())
-            },
-        )?;
+        let project = self.project.project;
+        let record = self.containers().record();
+        if !waits_for_healthy_writer(project, &record) {
+            return None;
+        }
 
         let name = project.container_name(&record.prefix, self.name);
-        let found = self.container.engine.find_container(&name).await.ok()??;
+        let Ok(Some(found)) = self.container.engine.find_container(&name).await else {
+            return None;
+        };
+
         let is_replacement =
             found.label(Project::COMPOSE_LABEL)? == project.compose_name.as_ref()?;
-        (is_replacement && found.started_ns().is_none()).then_some(found)
+        if is_replacement && found.started_ns().is_none() { Some(found) } else { None }
     }
+}
+
+/// Returns `true` if a service depends on the health of an active service that writes data, which
+/// is the case in which Compose gives up.
+fn waits_for_healthy_writer(project: &Project, record: &StackRecord) -> bool {
+    project
+        .services
+        .values()
+        .flat_map(ProjectService::prerequisites)
+        .filter(|(_, condition)| *condition == ServiceCondition::Healthy)
+        .filter_map(|(name, _)| record.services.get(name))
+        .any(|entry| entry.halt.is_none() && !entry.data_paths.is_empty())
 }

@@ -1,4 +1,7 @@
 //! Services that stay stopped: by a command, or because a person or a script has used the engine.
+//!
+//! A *halt* is the recorded reason why a service is not restarted. Covey respects a `docker stop`
+//! or `docker rm` ("by hand"), and supervises the service again once its container runs.
 
 use std::time::Duration;
 
@@ -27,11 +30,15 @@ impl RunningService<'_> {
             // A node that ends in the middle of a restart must not leave the service off.
             let halt = if action == ServiceAction::Stop { Halt::Stopped } else { Halt::Outdated };
             self.set_halt(Some(halt)).await;
+
             let _no_snapshot = self.containers().gate.read().await;
-            let _not_paused = engine.resume(&id).await;
+            // The container may be paused; the request fails harmlessly if it is not.
+            let _ = engine.resume(&id).await;
             self.container.stop(self.service.stop_grace()).await;
-            let result = engine.end(&id, Instant::now() + CHECK_INTERVAL).await;
-            result.map_err(|error| error.to_string())?;
+            engine
+                .end(&id, Instant::now() + CHECK_INTERVAL)
+                .await
+                .map_err(|error| error.to_string())?;
         }
 
         if action != ServiceAction::Stop && engine.has_ended(&id).await {
@@ -39,6 +46,7 @@ impl RunningService<'_> {
             self.start().await.map_err(|error| ExitReason::from(error).to_string())?;
             self.set_halt(None).await;
         }
+
         Ok(())
     }
 
@@ -56,11 +64,13 @@ impl RunningService<'_> {
             Ok(Some(container)) => !container.is_running() && engine.was_stopped(&container).await,
             Ok(None) | Err(_) => false,
         };
+
         if stacks.has_ended(&self.project.context.spec.name).await {
             let error = "the watchdog stopped it, because Covey did not respond".to_owned();
             return Err(ExitReason::NotStarted { error });
         }
 
+        // The wait for events takes time, in which the container may have restarted or gone.
         match engine.find_container(&id).await {
             Ok(Some(container)) if container.is_running() => self.set(ServicePhase::Starting, None),
             Ok(Some(_)) if was_stopped => self.set_halt(Some(Halt::StoppedByHand)).await,
@@ -94,26 +104,33 @@ impl RunningService<'_> {
         Ok(())
     }
 
-    /// Takes over a copy of the removed container, such as Watchtower and Portainer create. It has
-    /// the labels of this node and writes to the data, so snapshots have to pause it.
+    /// Takes over a copy of the removed container, such as Watchtower and Portainer create. The
+    /// copy has the labels of this node and writes to the data, so snapshots have to pause it.
     async fn follow_copy(&mut self) {
         let containers = self.containers();
         let name = self.project.project.container_name(&containers.record().prefix, self.name);
         let Ok(Some(copy)) = containers.engine.find_container(&name).await else { return };
 
-        if copy.label(NODE_LABEL) == Some(containers.node.to_string().as_str())
-            && copy.label("covey.agent") == Some(self.project.context.spec.name.as_str())
-        {
-            self.container = InstanceContainer::new(&containers.engine, &copy.id);
-            let change = containers.change(|record| {
-                if let Some(entry) = record.services.get_mut(self.name) {
-                    (entry.id, entry.image) = (copy.id, copy.image);
-                }
-            });
-            change.await;
+        let agent = &self.project.context.spec.name;
+        let has_own_labels = copy.label(NODE_LABEL) == Some(containers.node.to_string().as_str())
+            && copy.label("covey.agent") == Some(agent.as_str());
+        if !has_own_labels {
+            return;
         }
+
+        tracing::info!(%agent, service = self.name, "taking over a recreated container");
+        self.container = InstanceContainer::new(&containers.engine, &copy.id);
+        containers
+            .change(|record| {
+                if let Some(entry) = record.services.get_mut(self.name) {
+                    entry.id = copy.id;
+                    entry.image = copy.image;
+                }
+            })
+            .await;
     }
 
+    /// Records and shows why the service stays stopped. `None` ends the halt.
     pub(super) async fn set_halt(&mut self, halt: Option<Halt>) {
         self.is_due = false;
         if let Some(halt) = halt {
@@ -122,6 +139,7 @@ impl RunningService<'_> {
                 self.log.write(LogStream::Host, fault.unwrap_or_else(|| "stopped".to_owned()));
             }
         }
+
         self.containers().set_halt(|name| name == self.name, halt).await;
     }
 
@@ -129,6 +147,7 @@ impl RunningService<'_> {
         self.containers().record().services.get(self.name)?.halt
     }
 
+    /// Shows a halt in the status of the service.
     fn show(&self, halt: Halt) {
         let (phase, fault) = describe(halt);
         self.set(phase, fault);
@@ -137,16 +156,21 @@ impl RunningService<'_> {
 
 /// Returns the phase and the fault of a halted service.
 fn describe(halt: Halt) -> (ServicePhase, Option<String>) {
-    let by_hand = |verb, remedy| Some(format!("was {verb} {}; {remedy}", ServiceStatus::BY_HAND));
     match halt {
         Halt::Finished => (ServicePhase::Finished, None),
         Halt::Quit => (ServicePhase::Finished, Some(ExitReason::Exited { code: 0 }.to_string())),
         Halt::Stopped | Halt::Outdated => (ServicePhase::Stopped, None),
         Halt::StoppedByHand => {
-            (ServicePhase::Stopped, by_hand("stopped", "start it, or restart the stack"))
+            (ServicePhase::Stopped, Some(by_hand("stopped", "start it, or restart the stack")))
         }
         Halt::Removed => {
-            (ServicePhase::Stopped, by_hand("removed", "restart the stack to create it again"))
+            let fault = by_hand("removed", "restart the stack to create it again");
+            (ServicePhase::Stopped, Some(fault))
         }
     }
+}
+
+/// Words the fault of a service whose container was changed through the engine.
+fn by_hand(verb: &str, remedy: &str) -> String {
+    format!("was {verb} {}; {remedy}", ServiceStatus::BY_HAND)
 }
