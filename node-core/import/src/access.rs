@@ -1,9 +1,15 @@
 //! Access that an imported agent gets, and the variables that become secrets.
+//!
+//! Before a person confirms an import, its plan lists what each agent could reach: files,
+//! privileges, ports and secrets. This module derives that list from the specification. It also
+//! moves credentials out of the specification, which every member can read, and into secrets.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use covey_types::{
-    agent::{PortReach, ProjectService, Runtime, ServiceNetwork, SystemPath},
+    agent::{
+        AgentSpec, Port, PortReach, Project, ProjectService, Runtime, ServiceNetwork, SystemPath,
+    },
     secret::{SecretName, SecretValue},
 };
 
@@ -41,30 +47,39 @@ const FOLDER_VARIABLES: [&str; 2] = ["userHome", "workspaceFolder"];
 /// Origins of the variables of an agent.
 #[derive(Debug)]
 pub(crate) struct VariableOrigins<'a> {
-    /// Variables that the references of the file have used.
+    /// Variables from outside the file that its references, such as `${TOKEN}`, have used.
     pub(crate) references: &'a Variables,
-    /// Source of each variable that counts as a credential because of its source alone.
+    /// Variables that count as credentials merely for where they are defined, each with that
+    /// source.
     pub(crate) sources: BTreeMap<String, String>,
-    /// Names of the variables that the user keeps as ordinary ones.
+    /// Names of the variables that the user does not want to become secrets.
     pub(crate) plain: &'a [String],
 }
 
 impl VariableOrigins<'_> {
     /// Returns the variables from outside the file whose values occur in `text`.
     fn references_in(&self, text: &str) -> Vec<&str> {
-        let used = self.references.used().filter(|(name, value)| {
-            let is_public = PUBLIC_VARIABLES.contains(name) || FOLDER_VARIABLES.contains(name);
-            !is_public && !value.is_empty() && occurs(value, text)
-        });
-        used.map(|(name, _)| name).collect()
+        let mut names = Vec::new();
+        for (name, value) in self.references.used() {
+            let is_public = PUBLIC_VARIABLES.contains(&name) || FOLDER_VARIABLES.contains(&name);
+            if !is_public && !value.is_empty() && occurs(value, text) {
+                names.push(name);
+            }
+        }
+        names
     }
 
     /// Returns the source of a variable; `None` if the file itself states the value.
     pub(crate) fn source(&self, name: &str, value: &str) -> Option<String> {
-        self.sources.get(name).cloned().or_else(|| {
-            let names = self.references_in(value);
-            (!names.is_empty()).then(|| format!("${}", names.join(", $")))
-        })
+        if let Some(source) = self.sources.get(name) {
+            return Some(source.clone());
+        }
+
+        let names = self.references_in(value);
+        if names.is_empty() {
+            return None;
+        }
+        Some(format!("${}", names.join(", $")))
     }
 }
 
@@ -78,25 +93,8 @@ pub(crate) fn derive(
     origins: &VariableOrigins<'_>,
     notes: &mut ImportNotes,
 ) -> Result<(), String> {
-    let spec = &agent.spec;
-    let mut access = runtime_access(&spec.runtime);
-    access.extend(
-        command_lines(&spec.runtime).into_iter().map(|line| ImportAccess::Command { line }),
-    );
-    for port in &spec.ports {
-        let name = port.protocol.is_http().then(|| http_address(&spec.name));
-        let number = port.published.or(port.tcp_number());
-        let is_low = number.is_some_and(|number| spec.privileged_ports().contains(&number));
-        let number = number.filter(|_| !is_low).map(|number| format!("localhost:{number}"));
-        let addresses = name.into_iter().chain(number).collect::<Vec<_>>();
-        let unnumbered =
-            (addresses.is_empty() && !is_low).then(|| format!("a free port for {}", port.name));
-        let is_on_lan = port.reach == PortReach::Lan;
-        let addresses = addresses.into_iter().chain(unnumbered);
-        access.extend(addresses.map(|address| ImportAccess::Port { address, is_on_lan }));
-    }
-    let stored = spec.secrets.iter().filter(|name| !agent.supplies(name));
-    access.extend(stored.map(|name| ImportAccess::Secret { name: name.clone() }));
+    let mut access = stated_access(agent);
+
     let ImportedAgent { spec, secrets, .. } = &mut *agent;
     if let Some(env) = variables_mut(&mut spec.runtime) {
         let (variables, concealed) = conceal(spec.name.as_str(), env, origins);
@@ -106,19 +104,65 @@ pub(crate) fn derive(
         }
         secrets.extend(concealed);
     }
+
     for entry in access {
         if !agent.access.contains(&entry) {
             agent.access.push(entry);
         }
     }
 
-    // The list of access covers the variables.
+    // Warn about sensitive values that remain readable. Variables need no warning, because the list
+    // of access shows them.
     let mut fields = PlainField::of_agent(&agent.spec);
     fields.retain(|field| !field.is_variable());
     for text in describe_plain_values(&fields, &agent.secrets, origins) {
         notes.add(ImportNoteKind::Changed, Some(&agent.service), text);
     }
+
     agent.spec.check().map_err(|error| format!("{}: {error}", agent.service))
+}
+
+/// Lists the access that the specification of `agent` states, apart from its variables.
+fn stated_access(agent: &ImportedAgent) -> Vec<ImportAccess> {
+    let spec = &agent.spec;
+    let mut access = runtime_access(&spec.runtime);
+    for line in command_lines(&spec.runtime) {
+        access.push(ImportAccess::Command { line });
+    }
+
+    for port in &spec.ports {
+        let is_on_lan = port.reach == PortReach::Lan;
+        for address in port_addresses(spec, port) {
+            access.push(ImportAccess::Port { address, is_on_lan });
+        }
+    }
+
+    // A secret that the import does not supply comes from the cluster's stored secrets.
+    for name in &spec.secrets {
+        if !agent.supplies(name) {
+            access.push(ImportAccess::Secret { name: name.clone() });
+        }
+    }
+
+    access
+}
+
+/// Returns the addresses at which people reach a port, for display.
+fn port_addresses(spec: &AgentSpec, port: &Port) -> Vec<String> {
+    let mut addresses = Vec::new();
+    if port.protocol.is_http() {
+        addresses.push(http_address(&spec.name));
+    }
+
+    match port.published.or(port.tcp_number()) {
+        // Other nodes cannot forward a privileged number to their own `localhost`.
+        Some(number) if spec.privileged_ports().contains(&number) => {}
+        Some(number) => addresses.push(format!("localhost:{number}")),
+        None if addresses.is_empty() => addresses.push(format!("a free port for {}", port.name)),
+        None => {}
+    }
+
+    addresses
 }
 
 /// Notes the secrets that a schedule gets, and the values from outside the file that it shows.
@@ -127,8 +171,11 @@ pub(crate) fn note_schedule(
     origins: &VariableOrigins<'_>,
     notes: &mut ImportNotes,
 ) {
-    let secrets = schedule.job.iter().flat_map(|job| &job.secrets);
-    let secrets = secrets.map(|name| format!("it gets the secret {name}"));
+    let secrets = schedule
+        .job
+        .iter()
+        .flat_map(|job| &job.secrets)
+        .map(|name| format!("it gets the secret {name}"));
     let values = describe_plain_values(&PlainField::of_schedule(schedule), &[], origins);
 
     for text in secrets.chain(values) {
@@ -144,17 +191,23 @@ fn describe_plain_values(
 ) -> BTreeSet<String> {
     let mut sentences = BTreeSet::new();
     for field in fields {
-        // The name of a database in an `env_file` is a secret too, and occurs elsewhere by chance.
-        let secrets = secrets.iter().filter(|ImportedSecret { name, value }| {
-            is_credential(name.variable(), value.reveal()) && occurs(value.reveal(), &field.text)
-        });
-        let names = secrets.map(|secret| secret.name.variable());
-        for name in names.chain(origins.references_in(&field.text)) {
+        let mut names = origins.references_in(&field.text);
+        for ImportedSecret { name, value } in secrets {
+            // Only real credentials count. The name of a database in an `env_file` becomes a secret
+            // too, but may occur elsewhere by chance.
+            if is_credential(name.variable(), value.reveal()) && occurs(value.reveal(), &field.text)
+            {
+                names.push(name.variable());
+            }
+        }
+
+        for name in names {
             let place = field.name();
             sentences
                 .insert(format!("{place} has the value of {name}, which every member can read"));
         }
     }
+
     sentences
 }
 
@@ -177,56 +230,81 @@ pub(crate) fn conceal(
 ) -> (Vec<ImportAccess>, Vec<ImportedSecret>) {
     let mut access = Vec::new();
     let mut secrets = Vec::new();
+
     for (name, value) in env.clone() {
         let source = origins.source(&name, &value);
-        if value.is_empty() || source.is_none() && !is_credential(&name, &value) {
+        let is_sensitive = source.is_some() || is_credential(&name, &value);
+        if value.is_empty() || !is_sensitive {
             continue;
         }
+
         // The host replaces `${PORT}` in ordinary variables only.
         let stays_plain = PUBLIC_VARIABLES.contains(&name.as_str())
             || origins.plain.contains(&name)
             || value.contains("${PORT");
-        let secret_name = SecretName::new(&format!("{scope}/{name}")).ok();
-        let secret_name = secret_name.filter(|secret| !stays_plain && secret.variable() == name);
-        let secret = secret_name.zip(SecretValue::new(value).ok());
+        let secret = if stays_plain { None } else { to_secret(scope, &name, value) };
+
         let is_secret = secret.is_some();
-        if let Some((secret_name, value)) = secret {
+        if let Some(secret) = secret {
             env.remove(&name);
-            secrets.push(ImportedSecret { name: secret_name, value });
+            secrets.push(secret);
         }
         access.push(ImportAccess::Variable { name, source, is_secret });
     }
+
     (access, secrets)
+}
+
+/// Makes a secret of a variable. Returns `None` if a secret cannot have this name or value, or
+/// would reach the program under a different name.
+fn to_secret(scope: &str, variable: &str, value: String) -> Option<ImportedSecret> {
+    let name = SecretName::new(&format!("{scope}/{variable}")).ok()?;
+    if name.variable() != variable {
+        return None;
+    }
+
+    Some(ImportedSecret { name, value: SecretValue::new(value).ok()? })
 }
 
 /// Returns the files and the privileges of the computer that a runtime can use.
 fn runtime_access(runtime: &Runtime) -> Vec<ImportAccess> {
-    let volume_access = |volume: &String| {
-        let mut parts = volume.split(':');
-        let source = parts.next().unwrap_or_default().to_owned();
-        let is_writable = !parts.nth(1).unwrap_or_default().split(',').any(|option| option == "ro");
-        if SystemPath::of(&source) == Some(SystemPath::Engine) {
-            ImportAccess::Privilege {
-                name: format!("root access to its computer, through {source}"),
-            }
-        } else if source.starts_with('/') {
-            ImportAccess::Path { path: source, is_writable }
-        } else {
-            ImportAccess::Volume { name: source, is_writable }
-        }
-    };
     match runtime {
-        Runtime::Project(project) => {
-            let volumes = project.services.values().flat_map(|service| &service.volumes);
-            let is_own = |volume: &&String| {
-                project.is_data_volume(volume.split(':').next().unwrap_or_default())
-            };
-            let names = project.services.values().flat_map(privileges);
-            let volumes = volumes.filter(|volume| !is_own(volume)).map(volume_access);
-            volumes.chain(names.map(|name| ImportAccess::Privilege { name })).collect()
-        }
+        Runtime::Project(project) => project_access(project),
         Runtime::Program(_) => vec![ImportAccess::UserFiles],
         Runtime::Builtin { .. } | Runtime::Endpoint { .. } => Vec::new(),
+    }
+}
+
+/// Returns the mounts of all services of a project, followed by their privileges.
+fn project_access(project: &Project) -> Vec<ImportAccess> {
+    let mut access = Vec::new();
+    for volume in project.services.values().flat_map(|service| &service.volumes) {
+        // A data volume belongs to the agent itself, and opens nothing else on the computer.
+        let source = volume.split(':').next().unwrap_or_default();
+        if !project.is_data_volume(source) {
+            access.push(volume_access(volume));
+        }
+    }
+
+    for name in project.services.values().flat_map(privileges) {
+        access.push(ImportAccess::Privilege { name });
+    }
+
+    access
+}
+
+/// Returns the access that a mount of the form `SOURCE:TARGET:OPTIONS` gives.
+fn volume_access(volume: &str) -> ImportAccess {
+    let source = volume.split(':').next().unwrap_or_default().to_owned();
+    let options = volume.split(':').nth(2).unwrap_or_default();
+    let is_writable = !options.split(',').any(|option| option == "ro");
+
+    if SystemPath::of(&source) == Some(SystemPath::Engine) {
+        ImportAccess::Privilege { name: format!("root access to its computer, through {source}") }
+    } else if source.starts_with('/') {
+        ImportAccess::Path { path: source, is_writable }
+    } else {
+        ImportAccess::Volume { name: source, is_writable }
     }
 }
 
@@ -239,42 +317,50 @@ fn privileges(service: &ProjectService) -> Vec<String> {
         (service.network == ServiceNetwork::Host, "the network of its computer"),
         (rights.gpus.is_some(), "the GPUs of its computer"),
     ];
-    let switches =
-        switches.into_iter().filter(|(is_on, _)| *is_on).map(|(_, name)| name.to_owned());
-    switches
-        .chain(rights.devices.iter().map(|name| format!("the device {name}")))
-        .chain(rights.cap_add.iter().map(|name| format!("the capability {name}")))
-        .chain(rights.security_opt.iter().map(|name| format!("the security option {name:.60}")))
-        .chain(service.privileged_options().map(|(field, _)| format!("the engine setting {field}")))
-        .chain(
-            service.bindings.iter().map(|binding| format!("publishes {binding} on its computer")),
-        )
-        .collect()
+
+    let mut names = Vec::new();
+    for (is_on, name) in switches {
+        if is_on {
+            names.push(name.to_owned());
+        }
+    }
+
+    names.extend(rights.devices.iter().map(|name| format!("the device {name}")));
+    names.extend(rights.cap_add.iter().map(|name| format!("the capability {name}")));
+    names.extend(rights.security_opt.iter().map(|name| format!("the security option {name:.60}")));
+    for (field, _) in service.privileged_options() {
+        names.push(format!("the engine setting {field}"));
+    }
+    for binding in &service.bindings {
+        names.push(format!("publishes {binding} on its computer"));
+    }
+
+    names
 }
 
-/// Returns the commands that the file states, for display; those of images are absent.
+/// Returns the commands that the file states, for display. The default commands of images are not
+/// included.
 fn command_lines(runtime: &Runtime) -> Vec<String> {
-    let commands = match runtime {
-        Runtime::Project(project) => {
-            let services = project.services.values();
-            services.map(|service| [&*service.entrypoint, &*service.command].concat()).collect()
-        }
+    let commands: Vec<Vec<String>> = match runtime {
+        Runtime::Project(project) => project
+            .services
+            .values()
+            .map(|service| [&*service.entrypoint, &*service.command].concat())
+            .collect(),
         Runtime::Program(program) => vec![program.command.clone()],
         Runtime::Builtin { .. } | Runtime::Endpoint { .. } => Vec::new(),
     };
-    let quoted = |word: &String| {
-        let is_bare = !word.is_empty() && !word.contains(char::is_whitespace);
-        if is_bare { word.clone() } else { format!("'{word}'") }
-    };
-    let commands = commands.iter().filter(|words| !words.is_empty());
-    commands
-        .map(|words| {
-            words
-                .iter()
-                .skip_while(|word| word.is_empty())
-                .map(quoted)
-                .collect::<Vec<_>>()
-                .join(" ")
-        })
-        .collect()
+
+    commands.iter().filter(|words| !words.is_empty()).map(|words| display_command(words)).collect()
+}
+
+/// Joins the words of a command, with quotes around a word that is empty or contains whitespace.
+/// Empty words at the beginning are left out.
+fn display_command(words: &[String]) -> String {
+    let mut shown = Vec::new();
+    for word in words.iter().skip_while(|word| word.is_empty()) {
+        let needs_quotes = word.is_empty() || word.contains(char::is_whitespace);
+        shown.push(if needs_quotes { format!("'{word}'") } else { word.clone() });
+    }
+    shown.join(" ")
 }

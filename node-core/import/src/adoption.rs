@@ -1,7 +1,9 @@
-//! Adoption: the comparison of a planned stack with the containers that Compose runs for it.
+//! Adoption: Covey takes over a stack that Docker Compose has been running.
 //!
-//! A difference that could start the stack on other data, or its data under another image, is an
-//! obstacle. Other differences are listed, and the file prevails, as in `docker compose up`.
+//! The compose file may have changed since Compose created the containers, so the planned stack is
+//! compared with them first. A difference that could start the stack on other data, or its data
+//! under another image, is an *obstacle* to the adoption. Other differences are only listed, and
+//! the file prevails, as in `docker compose up`.
 
 mod differences;
 mod origin;
@@ -20,8 +22,8 @@ pub use self::origin::ComposeOrigin;
 use crate::plan::{Adoption, ImportNeed, ImportNotes, ImportedAgent};
 
 impl ImportedAgent {
-    /// Gives the services the names and anonymous volumes of their `containers`, and compares both.
-    /// `notes` are those of the plan.
+    /// Gives the services the names and anonymous volumes of their `containers`, and compares each
+    /// service with its container. `notes` are the notes of the import's plan.
     pub fn adopt(&mut self, containers: &[ComposeContainer], notes: &ImportNotes) -> Adoption {
         let mut adoption = Adoption {
             containers: containers.iter().map(|container| container.id.clone()).collect(),
@@ -30,11 +32,18 @@ impl ImportedAgent {
         };
         let Runtime::Project(project) = &mut self.spec.runtime else { return adoption };
 
-        let mut has_other_values =
-            containers.iter().all(|it| it.state == ComposeState::Placeholder);
+        // Containers are taken over in the order in which their services start, so that a shared
+        // anonymous volume is named after its first service.
+        let start_order = project.stages().concat();
         let mut ordered: Vec<_> = containers.iter().collect();
-        let stages = project.stages().concat();
-        ordered.sort_by_key(|it| stages.iter().position(|name| *name == it.service));
+        ordered.sort_by_key(|container| {
+            start_order.iter().position(|name| *name == container.service)
+        });
+
+        // A placeholder, which Covey leaves when it releases a stack, has no settings to compare.
+        // With nothing but placeholders, any value may differ.
+        let mut has_other_values =
+            containers.iter().all(|container| container.state == ComposeState::Placeholder);
         for container in ordered {
             adoption.take_over(project, container);
             if container.state != ComposeState::Placeholder {
@@ -43,33 +52,30 @@ impl ImportedAgent {
                 adoption.differences.extend(found.sentences);
             }
         }
+
         for name in project.services.keys() {
             adoption.check_count(name, containers);
         }
 
-        // The shell that ran Compose may have had a value, such as the password of a database.
-        for note in notes.0.iter().filter(|_| has_other_values) {
-            if let Some(ImportNeed::Variable { name }) = &note.need {
-                adoption.obstacles.push(format!(
-                    "the variable {name} has no value here, and may have had one under Compose: \
-                     supply it, or add the line `{name}=` to .env if it is meant to be empty"
-                ));
-            }
+        if has_other_values {
+            adoption.check_unset_variables(notes);
         }
         adoption
     }
 
-    /// Adds the anonymous volumes that the `stored` version has adopted, of which no file knows.
+    /// Adds the anonymous volumes that the `stored` version has adopted. The compose file does not
+    /// name them, so importing it again would otherwise lose them.
     pub fn keep_adopted_volumes(&mut self, stored: &Project) {
         let Runtime::Project(project) = &mut self.spec.runtime else { return };
 
-        let is_anonymous = |Mount { source, target, .. }: Mount<'_>| {
-            stored.services.keys().any(|owner| source == Mount::anonymous_name(owner, target))
-        };
         for (name, service) in &stored.services {
             for mount in service.volumes.iter().map(|text| Mount::parse(text)) {
                 let volume = stored.engine_source(mount.source);
-                if volume != mount.source && is_anonymous(mount) {
+                let is_anonymous = stored
+                    .services
+                    .keys()
+                    .any(|owner| mount.source == Mount::anonymous_name(owner, mount.target));
+                if is_anonymous && volume != mount.source {
                     bind_anonymous(project, name, mount, volume);
                 }
             }
@@ -78,7 +84,7 @@ impl ImportedAgent {
 }
 
 impl Adoption {
-    /// Makes a service continue its container.
+    /// Makes a service the successor of its container, and records what stands in the way.
     fn take_over(&mut self, project: &mut Project, container: &ComposeContainer) {
         let name = &container.service;
         let Some(service) = project.services.get_mut(name) else {
@@ -111,12 +117,7 @@ impl Adoption {
 
         for mount in &container.mounts {
             if mount.is_anonymous {
-                // With `volumes_from`, an earlier service has given the volume its name already.
-                let mut sources = project.mounts.keys();
-                let known = sources.find(|it| project.engine_source(it) == mount.source).cloned();
-                let source = &known.unwrap_or_else(|| Mount::anonymous_name(name, &mount.target));
-                let own = Mount { source, target: &mount.target, is_read_only: !mount.is_writable };
-                bind_anonymous(project, name, own, &mount.source);
+                adopt_anonymous(project, name, mount);
             }
             self.check_mount(project, name, mount);
         }
@@ -125,7 +126,7 @@ impl Adoption {
     /// Checks that a service finds the files of its container at the target of a mount.
     fn check_mount(&mut self, project: &Project, name: &str, mount: &ComposeMount) {
         let ComposeMount { source, device, target, .. } = mount;
-        let planned = source_at(project, name, target).map(|it| project.engine_source(it));
+        let planned = source_at(project, name, target).map(|stated| project.engine_source(stated));
         let is_planned = |actual: &String| planned.map(Path::new) == Some(Path::new(actual));
         if is_planned(source) || device.as_ref().is_some_and(is_planned) {
             return;
@@ -133,6 +134,8 @@ impl Adoption {
 
         let planned = planned.unwrap_or("nothing");
         let text = format!("{name} has {source} at {target}, but the file mounts {planned} there");
+
+        // Only a writable mount that is not a part of the system can hold the service's data.
         if mount.is_writable && SystemPath::of(source).is_none() {
             self.obstacles.push(format!("{text}: correct the file or its variables"));
         } else {
@@ -142,18 +145,46 @@ impl Adoption {
 
     /// Checks that a service has one container.
     fn check_count(&mut self, name: &str, containers: &[ComposeContainer]) {
-        let own: Vec<_> = containers.iter().filter(|it| it.service == name).collect();
+        let own: Vec<_> = containers.iter().filter(|container| container.service == name).collect();
+
         if own.len() > 1 {
-            let names: Vec<&str> = own.iter().map(|it| it.name.as_str()).collect();
+            let names: Vec<&str> = own.iter().map(|container| container.name.as_str()).collect();
             self.obstacles.push(format!(
                 "{name} has several containers ({}), and Covey runs one for each service: remove \
                  the others",
                 names.join(", ")
             ));
-        } else if self.is_running && !own.iter().any(|it| it.is_active()) {
+        } else if self.is_running && !own.iter().any(|container| container.is_active()) {
             self.differences.push(format!("{name} does not run now, and will be started"));
         }
     }
+
+    /// Adds an obstacle for each variable of the file that has no value. The shell that ran Compose
+    /// may have had a value for it, such as the password of a database.
+    fn check_unset_variables(&mut self, notes: &ImportNotes) {
+        for note in &notes.0 {
+            if let Some(ImportNeed::Variable { name }) = &note.need {
+                self.obstacles.push(format!(
+                    "the variable {name} has no value here, and may have had one under Compose: \
+                     supply it, or add the line `{name}=` to .env if it is meant to be empty"
+                ));
+            }
+        }
+    }
+}
+
+/// Gives an anonymous volume of a container a name in `project`, and mounts it in `service`.
+fn adopt_anonymous(project: &mut Project, service: &str, mount: &ComposeMount) {
+    // With `volumes_from`, an earlier service has given the volume its name already.
+    let source = match project.mounts.keys().find(|key| project.engine_source(key) == mount.source)
+    {
+        Some(known) => known.clone(),
+        None => Mount::anonymous_name(service, &mount.target),
+    };
+
+    let planned =
+        Mount { source: &source, target: &mount.target, is_read_only: !mount.is_writable };
+    bind_anonymous(project, service, planned, &mount.source);
 }
 
 /// Makes the engine's `volume` the anonymous `mount` of a service, unless the service mounts
@@ -169,21 +200,35 @@ fn bind_anonymous(project: &mut Project, name: &str, mount: Mount<'_>, volume: &
             service.volumes.push(format!("{source}:{target}{options}"));
         }
     }
+
     project.mounts.entry(source.to_owned()).or_default().volume = Some(volume.to_owned());
 }
 
+/// Returns the source that `service` mounts at `target`, according to the file.
 fn source_at<'a>(project: &'a Project, service: &str, target: &str) -> Option<&'a str> {
-    let mut mounts = project.services.get(service)?.volumes.iter().map(|text| Mount::parse(text));
-    Some(mounts.find(|mount| Path::new(mount.target) == Path::new(target))?.source)
+    let volumes = &project.services.get(service)?.volumes;
+    volumes
+        .iter()
+        .map(|text| Mount::parse(text))
+        .find(|mount| Path::new(mount.target) == Path::new(target))
+        .map(|mount| mount.source)
 }
 
-/// Compares the names of two images without the parts that engines add. Compose 1 joins the name
-/// of an image that it builds by `_`, and tools that recreate containers leave an id.
+/// Returns `true` unless a container's `actual` image is known to differ from the `stated` image.
 fn is_same_image(stated: &str, actual: &str) -> bool {
-    let short = |name: &str| {
-        let name = name.trim_start_matches("localhost/").trim_start_matches("docker.io/");
-        let name = name.trim_start_matches("library/").trim_end_matches(":latest");
-        name.rsplit('@').next().unwrap_or(name).replace('_', "-")
-    };
-    actual.starts_with("sha256:") || short(stated) == short(actual)
+    // Tools that recreate containers leave an id, which cannot be compared with a name.
+    actual.starts_with("sha256:") || comparable_name(stated) == comparable_name(actual)
+}
+
+/// Returns the name of an image without the parts that engines add, or its digest if it has one.
+fn comparable_name(image: &str) -> String {
+    let name = image
+        .trim_start_matches("localhost/")
+        .trim_start_matches("docker.io/")
+        .trim_start_matches("library/")
+        .trim_end_matches(":latest");
+    let name_or_digest = name.rsplit('@').next().unwrap_or(name);
+
+    // Compose 1 names an image that it builds with `_`, where later versions use `-`.
+    name_or_digest.replace('_', "-")
 }

@@ -1,4 +1,8 @@
-//! Configurations of assistants, such as `.mcp.json`: each of their MCP servers becomes an agent.
+//! Import of the configurations of AI assistants, such as `.mcp.json`.
+//!
+//! Each MCP server in such a file becomes an agent: a server with a command becomes a program, and
+//! a server with a URL becomes an endpoint. A server that cannot be imported is left out, and a
+//! note in the plan gives the reason.
 
 mod remote;
 
@@ -45,6 +49,7 @@ struct ConfiguredServer {
     headers: BTreeMap<String, String>,
     #[serde(default)]
     disabled: bool,
+    /// All remaining keys, which the plan reports as not taken over, except for `type`.
     #[serde(flatten)]
     others: BTreeMap<String, Value>,
 }
@@ -61,17 +66,23 @@ pub(crate) fn read_json<T: DeserializeOwned>(text: &str) -> Result<T, String> {
     serde_json::from_str(&text).map_err(|error| error.to_string())
 }
 
-/// Deserializes variables whose values may also be numbers and switches; `null` unsets a variable.
+/// Deserializes variables whose values may also be numbers or booleans; `null` unsets a variable.
 fn texts_by_name<'de, D: Deserializer<'de>>(
     deserializer: D,
 ) -> Result<BTreeMap<String, String>, D::Error> {
-    let values = BTreeMap::<String, Value>::deserialize(deserializer)?;
-    let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-    let values = values.into_iter().filter(|(_, value)| !value.is_null());
-    Ok(values.map(|(name, value)| (name, text(&value))).collect())
+    let mut texts = BTreeMap::new();
+    for (name, value) in BTreeMap::<String, Value>::deserialize(deserializer)? {
+        let text = match value {
+            Value::Null => continue,
+            Value::String(text) => text,
+            other => other.to_string(),
+        };
+        texts.insert(name, text);
+    }
+    Ok(texts)
 }
 
-/// Returns the reason why a server becomes no agent.
+/// Returns the reason why a server cannot be imported; `None` if it can.
 fn omission(server: &ConfiguredServer) -> Option<String> {
     if server.disabled {
         return Some("it is disabled in the configuration".to_owned());
@@ -79,12 +90,17 @@ fn omission(server: &ConfiguredServer) -> Option<String> {
     if server.url.is_some() {
         return remote::omission(server).map(str::to_owned);
     }
+
     if server.command.is_empty() {
         return Some("it has no command".to_owned());
     }
-    let reason =
-        "state `${input:…}` as the whole value of a variable in `env`, which becomes a secret";
-    has_partial_input(server).then(|| reason.to_owned())
+    if has_partial_input(server) {
+        let reason =
+            "state `${input:…}` as the whole value of a variable in `env`, which becomes a secret";
+        return Some(reason.to_owned());
+    }
+
+    None
 }
 
 /// Returns the plan for the configuration of an assistant.
@@ -92,61 +108,98 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, String> {
     if !source.options.profiles.is_empty() {
         return Err("a configuration has no profiles; leave out `--with-profile`".to_owned());
     }
+
     let AssistantConfiguration { servers } = read_json(&source.text)?;
     if servers.is_empty() {
         return Err("the file has neither `mcpServers` nor `servers`".to_owned());
     }
-    let is_project = |folder: &&Path| !SETTINGS_FOLDERS.iter().any(|name| folder.ends_with(name));
-    let project = source.folder.as_deref().and_then(|folder| folder.ancestors().find(is_project));
-    let mut environment = source.options.environment.clone();
-    environment.extend(
-        project.map(|project| ("workspaceFolder".to_owned(), project.display().to_string())),
-    );
-    let home = environment.get("HOME").cloned().unwrap_or_default();
-    environment.insert("userHome".to_owned(), home);
-    let mut variables = Variables::new(environment, "")?;
+
+    let mut variables = known_variables(source)?;
     let mut agents = Vec::new();
     let mut notes = ImportNotes::default();
-    for (name, mut server) in servers {
+    for (name, server) in servers {
         if let Some(reason) = omission(&server) {
             notes.add(ImportNoteKind::LeftOut, Some(&name), reason);
             continue;
         }
+
         for key in server.others.keys().filter(|key| *key != "type") {
             let note = format!("{key}: it has no counterpart");
             notes.add(ImportNoteKind::NotTakenOver, Some(&name), note);
         }
-        if let Some(url) = &server.url {
-            agents.push(remote::agent(source, &name, url, &server, &mut variables, &mut notes)?);
-            continue;
-        }
-        for text in server.args.iter_mut().chain([&mut server.command]).chain(&mut server.cwd) {
-            *text = expand(text, &mut variables).map_err(|error| format!("{name}: {error}"))?;
-        }
-        let secrets = take_inputs(&mut server.env, &name, &mut notes)?;
-        for value in server.env.values_mut() {
-            *value = expand(value, &mut variables).map_err(|error| format!("{name}: {error}"))?;
-        }
-        let sources = server.env.keys().map(|name| (name.clone(), "env".to_owned())).collect();
-        let agent = agent_name(source.options.prefix.as_ref(), &name)?;
-        let mut spec =
-            server_spec(agent, server, project).map_err(|error| format!("{name}: {error}"))?;
-        if spec.placement.strategy == PlacementStrategy::Pinned {
-            let note = "stays on this computer, where its files are".to_owned();
-            notes.add(ImportNoteKind::Changed, Some(&name), note);
-        }
-        spec.secrets = secrets;
-        let mut agent = ImportedAgent::new(name, spec);
-        let plain = &source.options.plain;
-        let origins = VariableOrigins { references: &variables, sources, plain };
-        access::derive(&mut agent, &origins, &mut notes)?;
+
+        let agent = match &server.url {
+            Some(url) => remote::agent(source, &name, url, &server, &mut variables, &mut notes)?,
+            None => local_agent(source, name, server, &mut variables, &mut notes)?,
+        };
         agents.push(agent);
     }
+
     notes.add_unset(variables.unset());
     let note = "assistants reach the servers by `covey mcp NAME`, in place of their entries";
     notes.add(ImportNoteKind::Changed, None, note.to_owned());
+
     let scope = ImportScope::File { origin: source.origin(), namespace: None };
     ImportPlan::new(agents, notes)?.within(scope)
+}
+
+/// Returns the folder of the project that the configuration belongs to, if its folder is known.
+fn project_folder<'a>(source: &'a ImportSource<'_>) -> Option<&'a Path> {
+    let file_folder = source.folder.as_deref()?;
+    file_folder
+        .ancestors()
+        .find(|folder| !SETTINGS_FOLDERS.iter().any(|name| folder.ends_with(name)))
+}
+
+/// Returns the variables that a configuration may refer to: the user's environment, and the two
+/// folders that editors define.
+fn known_variables(source: &ImportSource<'_>) -> Result<Variables, String> {
+    let mut environment = source.options.environment.clone();
+    if let Some(project) = project_folder(source) {
+        environment.insert("workspaceFolder".to_owned(), project.display().to_string());
+    }
+    let home = environment.get("HOME").cloned().unwrap_or_default();
+    environment.insert("userHome".to_owned(), home);
+
+    Variables::new(environment, "")
+}
+
+/// Returns the agent of a server that is started by a command. `service` is the name of the server
+/// in the configuration.
+fn local_agent(
+    source: &ImportSource<'_>,
+    service: String,
+    mut server: ConfiguredServer,
+    variables: &mut Variables,
+    notes: &mut ImportNotes,
+) -> Result<ImportedAgent, String> {
+    let in_service = |error: String| format!("{service}: {error}");
+
+    for text in server.args.iter_mut().chain([&mut server.command]).chain(&mut server.cwd) {
+        *text = expand(text, variables).map_err(in_service)?;
+    }
+
+    // The placeholders for input are removed first, because they look like references.
+    let secrets = take_inputs(&mut server.env, &service, notes)?;
+    for value in server.env.values_mut() {
+        *value = expand(value, variables).map_err(in_service)?;
+    }
+
+    // Every variable in `env` counts as a credential, whatever its name.
+    let sources = server.env.keys().map(|name| (name.clone(), "env".to_owned())).collect();
+
+    let name = agent_name(source.options.prefix.as_ref(), &service)?;
+    let mut spec = server_spec(name, server, project_folder(source)).map_err(in_service)?;
+    spec.secrets = secrets;
+    if spec.placement.strategy == PlacementStrategy::Pinned {
+        let note = "stays on this computer, where its files are".to_owned();
+        notes.add(ImportNoteKind::Changed, Some(&service), note);
+    }
+
+    let mut agent = ImportedAgent::new(service, spec);
+    let origins = VariableOrigins { references: variables, sources, plain: &source.options.plain };
+    access::derive(&mut agent, &origins, notes)?;
+    Ok(agent)
 }
 
 /// Replaces references such as `${HOME}`, `${PORT:-8000}` and `${env:HOME}`. A `$` without a brace
@@ -168,8 +221,10 @@ fn has_partial_input(server: &ConfiguredServer) -> bool {
 
 /// Returns `true` if the whole `value` is one `${input:…}` placeholder.
 fn is_input(value: &str) -> bool {
-    let id = value.strip_prefix(INPUT_PREFIX).and_then(|rest| rest.strip_suffix('}'));
-    id.is_some_and(|id| !id.contains('}'))
+    value
+        .strip_prefix(INPUT_PREFIX)
+        .and_then(|rest| rest.strip_suffix('}'))
+        .is_some_and(|id| !id.contains('}'))
 }
 
 /// Removes the variables whose value is an `${input:…}` placeholder, and returns their names as
@@ -183,6 +238,7 @@ fn take_inputs(
     for (name, _) in env.extract_if(.., |_, value| is_input(value)) {
         let secret =
             SecretName::new(&name).map_err(|error| format!("{server}: {name}: {error}"))?;
+
         let note = format!("`covey secret set {name}`");
         let need = ImportNeed::Secret { name: secret.clone() };
         notes.add_need(ImportNoteKind::ToDo, Some(server), note, need);
@@ -199,21 +255,24 @@ fn server_spec(
     project: Option<&Path>,
 ) -> Result<AgentSpec, String> {
     let ConfiguredServer { command, args, env, cwd, .. } = server;
-    let is_relative = |word: &&String| matches!(word.split('/').next(), Some("." | ".."));
     if project.is_none()
-        && let Some(path) = args.iter().chain([&command]).find(is_relative)
+        && let Some(path) = args.iter().chain([&command]).find(|word| is_dot_path(word))
     {
         return Err(needs_folder(path));
     }
-    let is_file = |word: &String| match project {
-        Some(project) => (word.contains('/') || word.contains('.')) && project.join(word).exists(),
-        None => word.starts_with('/') && Path::new(word).exists(),
+
+    // Relative paths work only if the server runs in the project folder.
+    let has_relative_path = args
+        .iter()
+        .chain([&command])
+        .any(|word| !word.starts_with('/') && names_file(word, project));
+    let folder = match (cwd, project) {
+        (Some(stated), _) => Some(stated),
+        (None, Some(project)) if has_relative_path => Some(project.display().to_string()),
+        (None, _) => None,
     };
-    let has_relative_path =
-        args.iter().chain([&command]).any(|word| !word.starts_with('/') && is_file(word));
-    let folder = cwd
-        .or_else(|| project.filter(|_| has_relative_path).map(|path| path.display().to_string()));
-    let uses_local_files = folder.is_some() || args.iter().any(is_file);
+    let uses_local_files = folder.is_some() || args.iter().any(|word| names_file(word, project));
+
     let command = std::iter::once(command).chain(args).collect();
     let program = Program { command, env, folder, stdio: Stdio::Mcp, ..Program::default() };
     let mut spec = AgentSpec::new(name, Runtime::Program(program));
@@ -222,5 +281,19 @@ fn server_spec(
     if uses_local_files {
         spec.placement.strategy = PlacementStrategy::Pinned;
     }
+
     Ok(spec)
+}
+
+/// Returns `true` for a path that begins with the folder `.` or `..`.
+fn is_dot_path(word: &str) -> bool {
+    matches!(word.split('/').next(), Some("." | ".."))
+}
+
+/// Returns `true` if a word of a command looks like a path, and that path exists on this computer.
+fn names_file(word: &str, project: Option<&Path>) -> bool {
+    match project {
+        Some(project) => word.contains(['/', '.']) && project.join(word).exists(),
+        None => word.starts_with('/') && Path::new(word).exists(),
+    }
 }

@@ -1,4 +1,8 @@
 //! Comparison of a plan with a cluster: the steps that make the cluster equal the file.
+//!
+//! The node collects what the cluster has in a [`ClusterContents`], and compares the plan of a file
+//! with it. The result has one step for each agent and schedule, and lists the obstacles that
+//! prevent the plan from being applied. Nothing in this module changes the cluster.
 
 mod text;
 
@@ -29,11 +33,11 @@ pub struct ClusterContents {
     pub schedules: Vec<ImportedSchedule>,
     /// Names of the members.
     pub computers: Vec<String>,
-    /// All secrets, with the values of those that are needed and that this node can read.
+    /// All secrets. A value is `None` unless it is needed and this node can read it.
     pub secrets: BTreeMap<SecretName, Option<SecretValue>>,
     /// Compose texts of the stacks that are needed and that this node can read.
     pub texts: BTreeMap<Name, StackSources>,
-    /// Node that compares, and has the file.
+    /// The node that makes the comparison, and that has the file.
     pub node: Option<NodeId>,
 }
 
@@ -52,7 +56,7 @@ pub struct ExistingAgent {
 pub struct ImportComparison {
     /// Steps in order: the agents, the schedules, and then the removals.
     pub steps: Vec<ImportStep>,
-    /// Sentences on all that prevents the steps, except missing secrets.
+    /// Sentences that explain why the steps cannot be applied. Missing secrets have their own list.
     pub obstacles: Vec<String>,
     /// Secrets that the plan needs, and that neither the cluster nor the file has.
     pub missing_secrets: Vec<SecretName>,
@@ -115,72 +119,120 @@ impl ClusterContents {
         self.secrets.get(name).is_some_and(|stored| stored.as_ref() == Some(value))
     }
 
-    /// Returns `spec` with the values that the cluster has chosen for the agent, where `spec` leaves
-    /// them open: numbers of TCP ports, digests of unchanged images, and the data folder of a project.
+    /// Fills the gaps in `spec` with the values that the cluster has already chosen for the agent:
+    /// numbers of TCP ports, digests of unchanged images, and the data folder of a project.
+    ///
+    /// Without this, an unchanged file would seem to differ from the agents that it created.
     #[must_use]
     pub fn complete(&self, spec: &AgentSpec) -> AgentSpec {
         let mut spec = spec.clone();
         let Some(ExistingAgent { spec: old, .. }) = self.agent(&spec.name) else { return spec };
+
         for port in spec.ports.iter_mut().filter(|port| port.protocol == PortProtocol::Tcp) {
             let old_port = old.ports.iter().find(|old_port| old_port.name == port.name);
             port.number = port.number.or(old_port.and_then(Port::tcp_number));
         }
+
         if let (Some(new), Some(present)) = (spec.document(), old.document())
             && new.parts.is_empty()
             && new.file == present.file
         {
             spec.set_document(Some(present.clone()));
         }
+
         spec.inherit_data_folder(old);
         if let (Runtime::Project(new), Runtime::Project(old)) = (&mut spec.runtime, &old.runtime) {
             new.inherit_mounts(old);
         }
         spec.inherit_containers(old);
         spec.runtime.inherit_images(&old.runtime);
+
         spec
     }
 
     /// Returns the steps that make the cluster equal `plan`.
     #[must_use]
     pub fn compare(&self, plan: &ImportPlan) -> ImportComparison {
-        let agents = plan.agents.iter().map(|agent| self.agent_step(agent, &plan.scope));
-        let schedules = plan.schedules.iter().map(|schedule| self.schedule_step(schedule));
-        let steps = agents.chain(schedules).chain(self.removals(plan)).collect();
-        let of_agents = plan.agents.iter().flat_map(|agent| &agent.spec.secrets);
-        let jobs = plan.schedules.iter().filter_map(|schedule| schedule.job.as_ref());
-        let needed: BTreeSet<&SecretName> =
-            of_agents.chain(jobs.flat_map(|job| &job.secrets)).collect();
-        let is_missing = |name: &SecretName| {
-            !self.secrets.contains_key(name)
-                && !plan.agents.iter().any(|agent| agent.supplies(name))
-        };
-        let missing_secrets = needed.into_iter().filter(|name| is_missing(name)).cloned().collect();
-        let of_mounts = plan.agents.iter().flat_map(ImportedAgent::mount_obstacles).collect();
-        let obstacles = [
-            self.unknown_computers(plan),
-            of_mounts,
-            self.text_obstacles(plan),
-            self.taken_ports(plan),
-        ]
-        .concat();
-        ImportComparison { steps, obstacles, missing_secrets }
+        let mut steps = Vec::new();
+        for agent in &plan.agents {
+            steps.push(self.agent_step(agent, &plan.scope));
+        }
+        for schedule in &plan.schedules {
+            steps.push(self.schedule_step(schedule));
+        }
+        steps.extend(self.removals(plan));
+
+        let mut obstacles = self.unknown_computers(plan);
+        obstacles.extend(plan.agents.iter().flat_map(ImportedAgent::mount_obstacles));
+        obstacles.extend(self.text_obstacles(plan));
+        obstacles.extend(self.taken_ports(plan));
+
+        ImportComparison { steps, obstacles, missing_secrets: self.missing_secrets(plan) }
     }
 
+    /// Returns the secrets that `plan` needs, and that neither the cluster nor the file has.
+    fn missing_secrets(&self, plan: &ImportPlan) -> Vec<SecretName> {
+        let mut needed: BTreeSet<&SecretName> = BTreeSet::new();
+        for agent in &plan.agents {
+            needed.extend(&agent.spec.secrets);
+        }
+        for schedule in &plan.schedules {
+            if let Some(job) = &schedule.job {
+                needed.extend(&job.secrets);
+            }
+        }
+
+        needed
+            .into_iter()
+            .filter(|name| !self.secrets.contains_key(*name))
+            .filter(|name| !plan.agents.iter().any(|agent| agent.supplies(name)))
+            .cloned()
+            .collect()
+    }
+
+    /// Returns the step that gives the cluster the planned `agent`.
     fn agent_step(&self, agent: &ImportedAgent, scope: &ImportScope) -> ImportStep {
-        let step = |action| ImportStep::new(&agent.spec.name, ImportSubject::Agent, action);
-        let Some(old) = self.agent(&agent.spec.name) else { return step(ImportAction::Add) };
+        let name = &agent.spec.name;
+        let Some(old) = self.agent(name) else {
+            return ImportStep::new(name, ImportSubject::Agent, ImportAction::Add);
+        };
+
+        let changes = self.agent_changes(old, agent);
+        let action = if changes.is_empty() {
+            ImportAction::Keep
+        } else if scope.has_agent(&old.spec) {
+            ImportAction::Change
+        } else {
+            ImportAction::Replace
+        };
+
+        let mut step = ImportStep {
+            changes,
+            has_data: old.spec.data.is_some(),
+            ..ImportStep::new(name, ImportSubject::Agent, action)
+        };
+        self.compare_text(agent, &mut step);
+        step
+    }
+
+    /// Lists what changes if the planned `agent` replaces `old`.
+    fn agent_changes(&self, old: &ExistingAgent, agent: &ImportedAgent) -> Vec<FieldChange> {
         let mut changes = difference::between(&old.spec, &self.complete(&agent.spec));
+
         let volumes = own_volumes(&agent.spec);
         for volume in own_volumes(&old.spec).difference(&volumes) {
             let after = "no service gets its data any more";
             changes.push(change(&format!("volume {volume}"), Some("in use"), Some(after)));
         }
+
+        // A file that is silent on these two settings leaves them as they are.
         if agent.on.is_some() && agent.on != old.on {
             changes.push(change("on", old.on.as_deref(), agent.on.as_deref()));
         }
         if agent.is_stopped && !old.is_stopped {
             changes.push(change("stopped", Some("false"), Some("true")));
         }
+
         for secret in &agent.secrets {
             if old.spec.secrets.contains(&secret.name)
                 && !self.has_secret(&secret.name, &secret.value)
@@ -189,37 +241,39 @@ impl ClusterContents {
                 changes.push(change(&field, Some("present value"), Some("value of the file")));
             }
         }
-        let action = if changes.is_empty() {
-            ImportAction::Keep
-        } else if scope.has_agent(&old.spec) {
-            ImportAction::Change
-        } else {
-            ImportAction::Replace
-        };
-        let mut step = ImportStep { changes, has_data: old.spec.data.is_some(), ..step(action) };
-        self.compare_text(agent, &mut step);
-        step
+
+        changes
     }
 
+    /// Returns the step that gives the cluster the planned `schedule`.
     fn schedule_step(&self, schedule: &ImportedSchedule) -> ImportStep {
-        let step = |action| ImportStep::new(&schedule.name, ImportSubject::Schedule, action);
-        let Some(old) = self.schedule(&schedule.name) else { return step(ImportAction::Add) };
+        let name = &schedule.name;
+        let Some(old) = self.schedule(name) else {
+            return ImportStep::new(name, ImportSubject::Schedule, ImportAction::Add);
+        };
+
+        // If the file names no time zone, the schedule keeps its present one.
         let zone = schedule.zone.clone().or_else(|| old.zone.clone());
-        let [before, after] = [old.clone(), ImportedSchedule { zone, ..schedule.clone() }]
-            .map(|schedule| serde_json::to_value(schedule).unwrap_or_default());
+        let new = ImportedSchedule { zone, ..schedule.clone() };
+
+        let before = serde_json::to_value(old).unwrap_or_default();
+        let after = serde_json::to_value(new).unwrap_or_default();
         let changes = field_changes("", &before, &after);
+
         let action = if changes.is_empty() { ImportAction::Keep } else { ImportAction::Change };
-        ImportStep { changes, ..step(action) }
+        ImportStep { changes, ..ImportStep::new(name, ImportSubject::Schedule, action) }
     }
 
     /// Returns the steps for the schedules and agents of the plan's scope that the plan lacks.
     fn removals(&self, plan: &ImportPlan) -> Vec<ImportStep> {
         let mut steps = Vec::new();
+
         for ImportedSchedule { name, .. } in &self.schedules {
             if plan.scope.has_schedule(name) && plan.schedules.iter().all(|new| new.name != *name) {
                 steps.push(ImportStep::new(name, ImportSubject::Schedule, ImportAction::Remove));
             }
         }
+
         for ExistingAgent { spec, .. } in &self.agents {
             if plan.scope.has_agent(spec)
                 && plan.agents.iter().all(|new| new.spec.name != spec.name)
@@ -228,36 +282,46 @@ impl ClusterContents {
                 steps.push(ImportStep { has_data: spec.data.is_some(), ..step });
             }
         }
+
         steps
     }
 
+    /// Returns an obstacle for each `on` in the plan that does not name exactly one computer.
     fn unknown_computers(&self, plan: &ImportPlan) -> Vec<String> {
         let of_agents = plan.agents.iter().map(|agent| (&agent.spec.name, &agent.on));
         let of_schedules = plan.schedules.iter().map(|schedule| (&schedule.name, &schedule.on));
-        let obstacles = of_agents.chain(of_schedules).filter_map(|(name, on)| {
-            let on = on.as_ref()?;
+
+        let mut obstacles = Vec::new();
+        for (name, on) in of_agents.chain(of_schedules) {
+            let Some(on) = on else { continue };
+
             match self.computers.iter().filter(|computer| *computer == on).count() {
-                0 => Some(format!("{name}: the cluster has no computer {on}")),
-                1 => None,
-                _ => Some(format!("{name}: several computers have the name {on}")),
+                0 => obstacles.push(format!("{name}: the cluster has no computer {on}")),
+                1 => {}
+                _ => obstacles.push(format!("{name}: several computers have the name {on}")),
             }
-        });
-        obstacles.collect()
+        }
+
+        obstacles
     }
 
-    /// Names the port numbers of the plan that belong to a different agent.
+    /// Returns an obstacle for each port number in the plan that belongs to a different agent.
     fn taken_ports(&self, plan: &ImportPlan) -> Vec<String> {
-        let numbers = |spec: &AgentSpec| -> Vec<u16> {
-            spec.ports.iter().filter_map(|port| port.published.or(port.tcp_number())).collect()
-        };
-        let is_planned = |name: &Name| plan.agents.iter().any(|agent| agent.spec.name == *name);
         let mut owners = BTreeMap::new();
-        for agent in self.agents.iter().filter(|agent| !is_planned(&agent.spec.name)) {
-            owners.extend(numbers(&agent.spec).into_iter().map(|number| (number, &agent.spec)));
+        for ExistingAgent { spec, .. } in &self.agents {
+            // An agent that is in the plan gives up its present ports.
+            if plan.agents.iter().any(|planned| planned.spec.name == spec.name) {
+                continue;
+            }
+            for number in port_numbers(spec) {
+                owners.insert(number, spec);
+            }
         }
+
+        // The planned agents become owners too, which reveals conflicts within the file.
         let mut obstacles = Vec::new();
         for ImportedAgent { spec, .. } in &plan.agents {
-            for number in numbers(spec) {
+            for number in port_numbers(spec) {
                 if let Some(owner) = owners.insert(number, spec)
                     && !spec.may_share_port(owner, number)
                 {
@@ -268,6 +332,7 @@ impl ClusterContents {
                 }
             }
         }
+
         obstacles
     }
 }
@@ -276,8 +341,11 @@ impl ImportComparison {
     /// Returns the names in the steps with this action.
     #[must_use]
     pub fn names(&self, action: ImportAction) -> Vec<Name> {
-        let steps = self.steps.iter().filter(|step| step.action == action);
-        steps.map(|step| step.name.clone()).collect()
+        self.steps
+            .iter()
+            .filter(|step| step.action == action)
+            .map(|step| step.name.clone())
+            .collect()
     }
 }
 
@@ -296,6 +364,7 @@ impl ImportStep {
 }
 
 impl ImportScope {
+    /// Whether the agent belongs to the file.
     fn has_agent(&self, spec: &AgentSpec) -> bool {
         match self {
             Self::Listed => false,
@@ -306,6 +375,7 @@ impl ImportScope {
         }
     }
 
+    /// Whether the schedule belongs to the file.
     fn has_schedule(&self, name: &Name) -> bool {
         match self {
             Self::Listed | Self::File { namespace: None, .. } => false,
@@ -317,21 +387,28 @@ impl ImportScope {
     }
 }
 
+/// Returns the fixed port numbers that an agent claims.
+fn port_numbers(spec: &AgentSpec) -> Vec<u16> {
+    spec.ports.iter().filter_map(|port| port.published.or(port.tcp_number())).collect()
+}
+
 /// Returns the named volumes that a project owns; none for other agents.
 fn own_volumes(spec: &AgentSpec) -> BTreeSet<&str> {
-    if let Runtime::Project(project) = &spec.runtime {
-        let sources = project.mount_sources().into_iter();
-        sources
-            .filter(|it| !it.starts_with('/') && !project.external_volumes.contains(*it))
-            .collect()
-    } else {
-        BTreeSet::new()
-    }
+    let Runtime::Project(project) = &spec.runtime else { return BTreeSet::new() };
+
+    project
+        .mount_sources()
+        .into_iter()
+        .filter(|source| !source.starts_with('/') && !project.external_volumes.contains(*source))
+        .collect()
 }
 
 fn change(field: &str, before: Option<&str>, after: Option<&str>) -> FieldChange {
-    let [before, after] = [before, after].map(|text| text.map(str::to_owned));
-    FieldChange { field: field.to_owned(), before, after }
+    FieldChange {
+        field: field.to_owned(),
+        before: before.map(str::to_owned),
+        after: after.map(str::to_owned),
+    }
 }
 
 /// Returns the fields below `path` that differ between two JSON values.
@@ -340,16 +417,30 @@ fn field_changes(path: &str, before: &Value, after: &Value) -> Vec<FieldChange> 
         return Vec::new();
     }
     let (Value::Object(old), Value::Object(new)) = (before, after) else {
-        let [before, after] = [before, after].map(|value| {
-            let text = value.as_str().map_or_else(|| value.to_string(), str::to_owned);
-            (!value.is_null()).then_some(text)
-        });
-        return vec![FieldChange { field: path.to_owned(), before, after }];
+        return vec![FieldChange {
+            field: path.to_owned(),
+            before: display_value(before),
+            after: display_value(after),
+        }];
     };
+
     let keys: BTreeSet<&String> = old.keys().chain(new.keys()).collect();
-    let changes = keys.into_iter().flat_map(|key| {
-        let [before, after] = [old, new].map(|fields| fields.get(key).unwrap_or(&Value::Null));
-        field_changes(format!("{path}.{key}").trim_start_matches('.'), before, after)
-    });
-    changes.collect()
+    let mut changes = Vec::new();
+    for key in keys {
+        let field = format!("{path}.{key}");
+        let old_value = old.get(key).unwrap_or(&Value::Null);
+        let new_value = new.get(key).unwrap_or(&Value::Null);
+        changes.extend(field_changes(field.trim_start_matches('.'), old_value, new_value));
+    }
+
+    changes
+}
+
+/// Formats a JSON value for people: a string loses its quotes, and `null` counts as absent.
+fn display_value(value: &Value) -> Option<String> {
+    match value {
+        Value::Null => None,
+        Value::String(text) => Some(text.clone()),
+        _ => Some(value.to_string()),
+    }
 }

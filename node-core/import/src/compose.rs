@@ -1,4 +1,9 @@
 //! Compose files: the services become one project, and `x-covey` adds agents and schedules.
+//!
+//! A *project*, which users know as a stack, is a single agent that runs one container for each
+//! service. `load` first merges all files into one document. A `ServiceReader`, whose methods are
+//! spread over the other submodules, then reads the services. Where Covey behaves differently from
+//! Compose, the plan gets a note.
 
 mod configs;
 mod environment;
@@ -35,12 +40,15 @@ use crate::{
     yaml::Yaml,
 };
 pub use load::DEFAULT_FILES;
+pub use ports::{is_http_port, parse_binding};
 use service::{ProjectParts, ServiceReader};
 
 /// Returns the plan for a compose file.
 pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, ImportError> {
-    let variables = Variables::new(source.options.environment.clone(), &source.dot_env);
-    let mut variables = variables.map_err(|error| format!(".env: {error}"))?;
+    let mut variables = Variables::new(source.options.environment.clone(), &source.dot_env)
+        .map_err(|error| format!(".env: {error}"))?;
+
+    // An unset variable may be the cause of an error, so the error lists them all.
     read(source, &mut variables).map_err(|message| ImportError {
         message,
         variables: variables.unset().map(str::to_owned).collect(),
@@ -50,22 +58,19 @@ pub(crate) fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, ImportError>
 
 fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPlan, String> {
     let load::Document { root, overrides } = load::load(source, variables)?;
-    if root.get("services").or(root.get(Extension::KEY)).is_none() {
-        return Err("the file has no `services`".to_owned());
-    }
+    check_top_level(&root)?;
+
     let mut notes = ImportNotes::default();
     for path in overrides {
         let note = format!("{} is merged into the file, as by Compose", path.display());
         notes.add(ImportNoteKind::Changed, None, note);
     }
-    if let Some((key, _)) =
-        root.pairs().iter().find(|(key, _)| !unsupported_keys::is_top_level(key))
-    {
-        return Err(unsupported_keys::refusal(key));
-    }
+
+    let prefix = source.options.prefix.as_ref();
     let compose_name = project_name(source, &root, variables)?;
-    let name = agent_name(source.options.prefix.as_ref(), &compose_name)?;
+    let name = agent_name(prefix, &compose_name)?;
     let extension = Extension::read(&root)?;
+
     let services = active_services(source, &root, variables, &mut notes);
     let mut reader = ServiceReader {
         source,
@@ -81,6 +86,8 @@ fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPl
     }
     let mount_choices = reader.mount_choices(&extension.mounts)?;
     let parts = reader.parts;
+
+    // All services together become one agent.
     let plain = &source.options.plain;
     let origins = VariableOrigins { references: variables, sources: [].into(), plain };
     let mut agents = Vec::new();
@@ -91,19 +98,35 @@ fn read(source: &ImportSource<'_>, variables: &mut Variables) -> Result<ImportPl
     } else if extension.has_project() && root.pairs_of("services").is_empty() {
         return Err("x-covey: `project` needs `services`".to_owned());
     }
-    let scope = extension.scope(&name, source.options.prefix.as_ref())?;
-    agents.extend(extension.agents(
-        source.options.prefix.as_ref(),
-        variables,
-        plain,
-        &mut notes,
-    )?);
-    let schedules = extension.schedules((scope != ImportScope::Cluster).then_some(&name))?;
+
+    // `x-covey` may add further agents, and schedules.
+    let scope = extension.scope(&name, prefix)?;
+    agents.extend(extension.agents(prefix, variables, plain, &mut notes)?);
+
+    let namespace = if scope == ImportScope::Cluster { None } else { Some(&name) };
+    let schedules = extension.schedules(namespace)?;
     for schedule in &schedules {
         access::note_schedule(schedule, &origins, &mut notes);
     }
+
     notes.add_unset(variables.unset());
-    Ok(ImportPlan { schedules, ..ImportPlan::new(agents, notes)?.within(scope)? })
+    let plan = ImportPlan::new(agents, notes)?.within(scope)?;
+    Ok(ImportPlan { schedules, ..plan })
+}
+
+/// Checks that the file describes something to run, and has no unsupported top-level key.
+fn check_top_level(root: &Yaml) -> Result<(), String> {
+    if root.get("services").is_none() && root.get(Extension::KEY).is_none() {
+        return Err("the file has no `services`".to_owned());
+    }
+
+    for (key, _) in root.pairs() {
+        if !unsupported_keys::is_top_level(key) {
+            return Err(unsupported_keys::refusal(key));
+        }
+    }
+
+    Ok(())
 }
 
 /// Returns the services without a profile, and those of the chosen profiles.
@@ -116,14 +139,16 @@ fn active_services<'r>(
     let from_variable = variables.get("COMPOSE_PROFILES").unwrap_or_default().split(',');
     let chosen: BTreeSet<&str> =
         source.options.profiles.iter().map(String::as_str).chain(from_variable).collect();
+
     let mut services = Vec::new();
     for service @ (name, value) in root.pairs_of("services") {
         let profiles: Vec<&str> =
             value.items_of("profiles").iter().filter_map(Yaml::text).collect();
+        let is_chosen =
+            chosen.contains("*") || profiles.iter().any(|profile| chosen.contains(profile));
         let replicas = value.get("deploy").and_then(|deploy| deploy.text_of("replicas"));
-        if let [first, ..] = *profiles
-            && !profiles.iter().chain(&["*"]).any(|profile| chosen.contains(profile))
-        {
+
+        if !is_chosen && let Some(&first) = profiles.first() {
             let note = format!("belongs to a profile; add `--with-profile {first}`");
             let need = ImportNeed::Profile { name: first.to_owned() };
             notes.add_need(ImportNoteKind::LeftOut, Some(name), note, need);
@@ -133,6 +158,7 @@ fn active_services<'r>(
             services.push(service);
         }
     }
+
     services
 }
 
@@ -145,28 +171,32 @@ fn project_agent(
     notes: &mut ImportNotes,
 ) -> Result<ImportedAgent, String> {
     let ProjectParts { mut project, ports, placement, variables, secrets, taken_over, .. } = parts;
+
     let names: BTreeSet<String> = project.services.keys().cloned().collect();
     for (service, value) in &mut project.services {
         for (on, _) in value.depends_on.extract_if(.., |on, _| !names.contains(on)) {
             let note = format!("depends_on: {on} is left out");
             notes.add(ImportNoteKind::NotTakenOver, Some(service), note);
         }
+
         // Compose keeps a stopped container, and with it the files outside of its volumes.
-        let holds_data =
-            |mount: Mount<'_>| !mount.is_read_only && SystemPath::of(mount.source).is_none();
-        if !value.volumes.iter().any(|text| holds_data(Mount::parse(text))) {
+        if !value.volumes.iter().any(|volume| can_hold_data(volume)) {
             let note = "files outside of the image's volumes are set aside at each stop";
             notes.add(ImportNoteKind::Changed, Some(service), note.to_owned());
         }
     }
+
     let ties = ties_to_computer(&project);
     project.updates = extension.update_policy()?;
     let mut spec = project.into_spec(name.clone(), ports);
     spec.placement = placement;
+
+    // Pinning is only a default: the fields of `x-covey` are applied on top of it.
     if !ties.is_empty() && !extension.project(&spec)?.spec.placement.shared_folders {
         spec.placement.strategy = PlacementStrategy::Pinned;
     }
     let mut agent = ImportedAgent { secrets, taken_over, ..extension.project(&spec)? };
+
     if !ties.is_empty() {
         let place = if agent.spec.placement.strategy == PlacementStrategy::Pinned {
             "stays on one computer"
@@ -175,6 +205,7 @@ fn project_agent(
         };
         notes.add(ImportNoteKind::Changed, None, format!("{name} {place}: {}", ties.join(", ")));
     }
+
     network::separate_replicas(&mut agent.spec);
     access::derive(&mut agent, origins, notes)?;
     for variable in variables {
@@ -182,21 +213,40 @@ fn project_agent(
             agent.access.push(variable);
         }
     }
+
     Ok(agent)
 }
 
-/// Returns all that ties a project to a computer, whatever the classes of its mounts.
+/// Whether a service can store its data in this entry of its `volumes`.
+fn can_hold_data(volume: &str) -> bool {
+    let mount = Mount::parse(volume);
+    !mount.is_read_only && SystemPath::of(mount.source).is_none()
+}
+
+/// Lists the paths, devices and networks that tie a project to one computer, whatever the classes
+/// of its mounts.
 fn ties_to_computer(project: &Project) -> Vec<String> {
-    let is_tie = |path: &&str| SystemPath::of(path).is_some_and(|kind| kind != SystemPath::Common);
-    let paths = project.node_paths().filter(is_tie);
-    let privileges = || project.services.values().map(|service| &service.privileges);
-    let devices = privileges().flat_map(|privileges| &privileges.devices);
-    let named_devices = devices.filter(|device| !device.starts_with('/')).cloned();
-    let gpu = privileges().any(|privileges| privileges.gpus.is_some()).then(|| "a GPU".to_owned());
-    let ties =
-        paths.map(str::to_owned).chain(named_devices).chain(gpu).chain(project.network_ties());
+    let mut ties = Vec::new();
+    for path in project.node_paths() {
+        if SystemPath::of(path).is_some_and(|kind| kind != SystemPath::Common) {
+            ties.push(path.to_owned());
+        }
+    }
+
+    // Devices that have a path were covered above.
+    for service in project.services.values() {
+        let devices = &service.privileges.devices;
+        ties.extend(devices.iter().filter(|device| !device.starts_with('/')).cloned());
+    }
+    if project.services.values().any(|service| service.privileges.gpus.is_some()) {
+        ties.push("a GPU".to_owned());
+    }
+    ties.extend(project.network_ties());
+
+    // Remove duplicates without changing the order.
     let mut seen = BTreeSet::new();
-    ties.filter(|tie| seen.insert(tie.clone())).collect()
+    ties.retain(|tie| seen.insert(tie.clone()));
+    ties
 }
 
 /// Returns the name of the project in Compose: the stated one, or that of the file's folder.
@@ -212,8 +262,13 @@ fn project_name(
         return Err("the stack needs a name: add a line such as `name: wiki`".to_owned());
     }
 
+    // Normalize the name as Compose does.
     let mut name = name.unwrap_or_default().to_lowercase();
     name.retain(|c| c.is_ascii_alphanumeric() || "_-".contains(c));
     let name = name.trim_start_matches(['_', '-']);
-    Ok(if name.is_empty() { "compose" } else { name }.to_owned())
+    if name.is_empty() {
+        return Ok("compose".to_owned());
+    }
+
+    Ok(name.to_owned())
 }

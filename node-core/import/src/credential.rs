@@ -1,4 +1,7 @@
 //! Recognition of passwords, keys and tokens.
+//!
+//! These heuristics decide which variables become secrets, which values a diff hides, and when an
+//! export warns about its contents.
 
 /// Endings of the words by which the name of a variable suggests a credential.
 const CREDENTIAL_WORDS: [&str; 14] = [
@@ -27,18 +30,32 @@ const MIN_PART_LEN: usize = 4;
 /// Returns `true` if the name or the value of a variable suggests a credential.
 pub(crate) fn is_credential(name: &str, value: &str) -> bool {
     let name = name.to_ascii_uppercase();
-    let is_word = |word: &str| CREDENTIAL_WORDS.iter().any(|ending| word.ends_with(ending));
-    let is_switch_or_path = name.ends_with("_FILE")
-        || ["true", "false", "yes", "no"].iter().any(|word| value.eq_ignore_ascii_case(word));
-    let login = value.split_once("://").and_then(|(_, rest)| rest.rsplit_once('@'));
-    let password = login.and_then(|(login, _)| login.split_once(':'));
-    name.split(['_', '.', '-']).any(is_word) && !is_switch_or_path
-        || password.is_some_and(|(_, password)| !password.is_empty())
+    let has_credential_name = name
+        .split(['_', '.', '-'])
+        .any(|word| CREDENTIAL_WORDS.iter().any(|ending| word.ends_with(ending)));
+
+    // Despite their names, `USE_AUTH=true` and `PASSWORD_FILE=/run/pw` reveal nothing.
+    let is_switch =
+        ["true", "false", "yes", "no"].iter().any(|word| value.eq_ignore_ascii_case(word));
+    let is_path = name.ends_with("_FILE");
+    if has_credential_name && !is_switch && !is_path {
+        return true;
+    }
+
+    password_in_url(value).is_some_and(|password| !password.is_empty())
         || value.to_ascii_lowercase().contains("password=")
         || CREDENTIAL_PREFIXES.iter().any(|prefix| value.starts_with(prefix))
 }
 
-/// Returns `true` if `text` contains `value`.
+/// Returns the password in a URL of the form `scheme://user:password@host`.
+fn password_in_url(url: &str) -> Option<&str> {
+    let (_scheme, rest) = url.split_once("://")?;
+    let (login, _host) = rest.rsplit_once('@')?;
+    let (_user, password) = login.split_once(':')?;
+    Some(password)
+}
+
+/// Returns `true` if `text` contains `value`. A very short value must equal the whole text.
 pub(crate) fn occurs(value: &str, text: &str) -> bool {
-    text == value || value.len() >= MIN_PART_LEN && text.contains(value)
+    text == value || (value.len() >= MIN_PART_LEN && text.contains(value))
 }

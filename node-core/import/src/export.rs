@@ -1,8 +1,12 @@
 //! Export of a cluster's agents and schedules as a compose file that `covey apply` reads.
+//!
+//! Everything is written under the key `x-covey`, and applying the file to the same cluster changes
+//! nothing. Comments at the top tell the user what the file lacks, such as data and the values of
+//! secrets, and where it may contain passwords.
 
 use std::collections::BTreeSet;
 
-use covey_types::{Name, agent::Runtime, secret::SecretName};
+use covey_types::{agent::Runtime, secret::SecretName};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::{Map, Value, json};
 use ts_rs::TS;
@@ -17,7 +21,7 @@ const KEYWORDS: [&str; 9] = ["false", "n", "no", "null", "off", "on", "true", "y
 pub struct ClusterFile {
     /// Compose file in YAML.
     pub text: String,
-    /// Sentences on all that a new cluster needs besides the file, which has them as comments.
+    /// Sentences on what a new cluster needs besides the file. They are also comments in `text`.
     pub omissions: Vec<String>,
     /// Sentences on the passwords that the file contains or may contain, which are comments too.
     pub warnings: Vec<String>,
@@ -30,10 +34,15 @@ impl ClusterContents {
         let mut agents = Map::new();
         for agent in &self.agents {
             let mut fields = stated_fields(&agent.spec);
-            fields.extend(agent.on.as_deref().map(|on| ("on".to_owned(), Value::from(on))));
-            fields.extend(agent.is_stopped.then(|| ("stopped".to_owned(), Value::Bool(true))));
+            if let Some(on) = &agent.on {
+                fields.insert("on".to_owned(), Value::String(on.clone()));
+            }
+            if agent.is_stopped {
+                fields.insert("stopped".to_owned(), Value::Bool(true));
+            }
             agents.insert(agent.spec.name.to_string(), Value::Object(fields));
         }
+
         let mut schedules = Map::new();
         for schedule in &self.schedules {
             schedules.insert(schedule.name.to_string(), Value::Object(stated_fields(schedule)));
@@ -44,17 +53,18 @@ impl ClusterContents {
         let omissions = self.omissions(&passwords);
 
         let mut lines = vec!["# Agents and schedules of a cluster, for `covey apply`.".to_owned()];
-        lines.extend(
-            warnings
-                .iter()
-                .chain(&omissions)
-                .map(|sentence| format!("# {}", sentence.replace(char::is_control, " "))),
-        );
+        for sentence in warnings.iter().chain(&omissions) {
+            // A line break would end the comment.
+            lines.push(format!("# {}", sentence.replace(char::is_control, " ")));
+        }
+
         let root = json!({ "scope": "cluster", "agents": agents, "schedules": schedules });
         write_entry(&mut lines, &format!("{}:", Extension::KEY), 1, &root);
+
         ClusterFile { text: lines.join("\n") + "\n", omissions, warnings }
     }
 
+    /// Returns the warnings about passwords that the file contains or may contain.
     fn warnings(&self, passwords: &PlainPasswords) -> Vec<String> {
         let unreadable = self.used_secrets().filter(|name| self.is_unreadable(name));
         let lists: [(&str, BTreeSet<&str>); 3] = [
@@ -72,8 +82,9 @@ impl ClusterContents {
             ),
         ];
 
-        let lists = lists.into_iter().filter(|(_, names)| !names.is_empty());
         lists
+            .into_iter()
+            .filter(|(_, names)| !names.is_empty())
             .map(|(start, names)| format!("{start} {}.", Vec::from_iter(names).join(", ")))
             .collect()
     }
@@ -85,63 +96,95 @@ impl ClusterContents {
         of_agents.chain(jobs.flat_map(|job| &job.secrets))
     }
 
+    /// Whether the secret exists, but this node does not know its value.
     fn is_unreadable(&self, secret: &SecretName) -> bool {
         self.secrets.get(secret).is_some_and(Option::is_none)
     }
 
+    /// Returns a sentence for each kind of thing that the cluster has and the file lacks.
     fn omissions(&self, passwords: &PlainPasswords) -> Vec<String> {
-        let specs = || self.agents.iter().map(|agent| &agent.spec);
-        let jobs =
-            || self.schedules.iter().filter_map(|entry| Some((&entry.name, entry.job.as_ref()?)));
-        let secrets = self
+        // The warnings cover the secrets whose values are in the file, or might be.
+        let secrets: BTreeSet<&str> = self
             .used_secrets()
-            .filter(|name| !passwords.secrets.contains(*name) && !self.is_unreadable(name));
-        let with_data = specs().filter(|spec| spec.keeps_state()).map(|spec| spec.name.as_str());
-        let with_tree = specs().filter(
-            |spec| matches!(&spec.runtime, Runtime::Program(program) if program.tree.is_some()),
-        );
-        let with_files = jobs().filter(|(_, job)| job.files().next().is_some());
-        let with_files = with_tree.map(|spec| &spec.name).chain(with_files.map(|(name, _)| name));
-        let with_text = specs().filter(|spec| spec.document().is_some());
-        let lists: [(&str, BTreeSet<&str>); 4] = [
-            ("values of the secrets", secrets.map(SecretName::as_str).collect()),
-            ("data of", with_data.collect()),
-            ("compose text of", with_text.map(|spec| spec.name.as_str()).collect()),
-            ("stored files of", with_files.map(Name::as_str).collect()),
+            .filter(|name| !passwords.secrets.contains(*name) && !self.is_unreadable(name))
+            .map(SecretName::as_str)
+            .collect();
+
+        let mut with_data = BTreeSet::new();
+        let mut with_text = BTreeSet::new();
+        let mut with_files = BTreeSet::new();
+        for agent in &self.agents {
+            let spec = &agent.spec;
+            if spec.keeps_state() {
+                with_data.insert(spec.name.as_str());
+            }
+            if spec.document().is_some() {
+                with_text.insert(spec.name.as_str());
+            }
+            if matches!(&spec.runtime, Runtime::Program(program) if program.tree.is_some()) {
+                with_files.insert(spec.name.as_str());
+            }
+        }
+        for schedule in &self.schedules {
+            if let Some(job) = &schedule.job
+                && job.files().next().is_some()
+            {
+                with_files.insert(schedule.name.as_str());
+            }
+        }
+
+        let lists = [
+            ("values of the secrets", secrets),
+            ("data of", with_data),
+            ("compose text of", with_text),
+            ("stored files of", with_files),
         ];
-        let lists = lists.into_iter().filter(|(_, names)| !names.is_empty());
-        let sentences = lists.map(|(subject, names)| {
-            format!("Not in the file: the {subject} {}.", Vec::from_iter(names).join(", "))
-        });
-        sentences.collect()
+        lists
+            .into_iter()
+            .filter(|(_, names)| !names.is_empty())
+            .map(|(subject, names)| {
+                format!("Not in the file: the {subject} {}.", Vec::from_iter(names).join(", "))
+            })
+            .collect()
     }
 }
 
-/// Returns the fields of `item` without its name, and without each field whose absence gives the
-/// same item.
+/// Returns the fields of `item`, without its name and without default values.
+///
+/// Defaults are found by trial: a field is dropped if the rest still parses to the same item.
 fn stated_fields<T: Serialize + DeserializeOwned + PartialEq>(item: &T) -> Map<String, Value> {
     // Cannot fail: all fields can be serialized as JSON.
     let mut root = serde_json::to_value(item).unwrap_or_default();
+
+    // JSON pointers (RFC 6901) to the values that are yet to be visited; "" is the root.
     let mut pointers = vec![String::new()];
     while let Some(pointer) = pointers.pop() {
-        let value = root.pointer(&pointer);
-        let length = value.and_then(Value::as_array).map_or(0, Vec::len);
-        pointers.extend((0..length).map(|index| format!("{pointer}/{index}")));
-        let fields = value.and_then(Value::as_object);
-        let keys: Vec<String> = fields.into_iter().flat_map(Map::keys).cloned().collect();
+        let keys: Vec<String> = match root.pointer(&pointer) {
+            Some(Value::Object(fields)) => fields.keys().cloned().collect(),
+            Some(Value::Array(items)) => {
+                pointers.extend((0..items.len()).map(|index| format!("{pointer}/{index}")));
+                continue;
+            }
+            _ => continue,
+        };
+
         for key in keys {
             let mut shorter = root.clone();
             if let Some(Value::Object(fields)) = shorter.pointer_mut(&pointer) {
                 fields.remove(&key);
             }
+
             if T::deserialize(&shorter).is_ok_and(|parsed| parsed == *item) {
                 root = shorter;
             } else if key != "files" {
-                // Each attempt copies all files, so theirs would take quadratic time.
-                pointers.push(format!("{pointer}/{}", key.replace('~', "~0").replace('/', "~1")));
+                // The field is needed, but may have defaults inside. `files` is not searched: each
+                // trial copies all files, so that would take quadratic time.
+                let escaped_key = key.replace('~', "~0").replace('/', "~1");
+                pointers.push(format!("{pointer}/{escaped_key}"));
             }
         }
     }
+
     let Value::Object(mut fields) = root else { return Map::new() };
     fields.remove("name");
     fields
@@ -150,19 +193,22 @@ fn stated_fields<T: Serialize + DeserializeOwned + PartialEq>(item: &T) -> Map<S
 /// Appends `value` after `head`, which is a key or a dash. Its parts are indented `depth` times.
 fn write_entry(lines: &mut Vec<String>, head: &str, depth: usize, value: &Value) {
     let indent = "  ".repeat(depth);
-    if let Some(fields) = value.as_object().filter(|fields| !fields.is_empty()) {
-        lines.push(head.to_owned());
-        for (key, value) in fields {
-            let key = if is_word(key) { key.clone() } else { quote(key) };
-            write_entry(lines, &format!("{indent}{key}:"), depth + 1, value);
+
+    match value {
+        Value::Object(fields) if !fields.is_empty() => {
+            lines.push(head.to_owned());
+            for (key, value) in fields {
+                let key = if is_word(key) { key.clone() } else { quote(key) };
+                write_entry(lines, &format!("{indent}{key}:"), depth + 1, value);
+            }
         }
-    } else if let Some(items) = value.as_array().filter(|items| items.iter().any(is_nested)) {
-        lines.push(head.to_owned());
-        for item in items {
-            write_entry(lines, &format!("{indent}-"), depth + 1, item);
+        Value::Array(items) if items.iter().any(is_nested) => {
+            lines.push(head.to_owned());
+            for item in items {
+                write_entry(lines, &format!("{indent}-"), depth + 1, item);
+            }
         }
-    } else {
-        lines.push(format!("{head} {}", inline(value)));
+        _ => lines.push(format!("{head} {}", inline(value))),
     }
 }
 
@@ -178,6 +224,7 @@ fn inline(value: &Value) -> String {
             if is_word(text) && !is_keyword {
                 text.clone()
             } else {
+                // The import would take a single `$` for a reference to a variable.
                 quote(&text.replace('$', "$$"))
             }
         }
@@ -196,13 +243,18 @@ fn is_word(text: &str) -> bool {
 
 /// Returns `text` in double quotes, with escapes for all that YAML would not keep.
 fn quote(text: &str) -> String {
-    let escape = |c: char| match c {
+    format!("\"{}\"", text.chars().map(escape).collect::<String>())
+}
+
+/// Returns a character as it is written between double quotes.
+fn escape(c: char) -> String {
+    match c {
         '"' | '\\' => format!("\\{c}"),
         '\n' => "\\n".to_owned(),
+        // These three are the line separator, the paragraph separator and the byte order mark.
         c if c.is_control() || matches!(c, '\u{2028}' | '\u{2029}' | '\u{feff}') => {
             format!("\\u{:04x}", u32::from(c))
         }
         c => c.to_string(),
-    };
-    format!("\"{}\"", text.chars().map(escape).collect::<String>())
+    }
 }

@@ -1,6 +1,8 @@
-//! The key `x-covey` of a compose file: all that Compose has no key for.
+//! The key `x-covey` of a compose file, which holds everything that Compose has no key for.
 //!
-//! Agents have the fields of their specification, so this module names none of them.
+//! It can set fields of the stack itself (`project`), and can describe further agents and
+//! schedules. An agent is written with the fields of its specification and parsed by serde, so a
+//! new field needs no change in this module.
 
 use std::collections::BTreeMap;
 
@@ -45,6 +47,7 @@ impl Extension {
     /// Reads the extension of a document; it is empty without the key.
     pub(crate) fn read(root: &Yaml) -> Result<Self, String> {
         let Some(value) = root.get(Self::KEY) else { return Ok(Self::default()) };
+
         let mut value = value.to_json();
         restore_texts(&mut value);
         serde_json::from_value(value).map_err(|error| format!("x-covey: {error}"))
@@ -64,6 +67,7 @@ impl Extension {
         if let Some(path) = without_rollback.iter().find(|path| path.starts_with("./")) {
             return Err(format!("x-covey: update_without_rollback: write {path} as a full path"));
         }
+
         Ok(self.updates.map(|mode| UpdatePolicy { mode, without_rollback }))
     }
 
@@ -92,13 +96,14 @@ impl Extension {
         if let Some(key) = derived.iter().find(|key| self.project.contains_key(**key)) {
             return Err(format!("x-covey: project: `{key}` follows from the rest of the file"));
         }
+
         let name = spec.name.to_string();
         agent(name, self.project.clone(), |fields| overlay(spec, &fields))
             .map_err(|error| format!("x-covey: project: {error}"))
     }
 
-    /// Returns the further agents. Of their variables, those with values from outside the file
-    /// become secrets.
+    /// Returns the agents under `agents`. Their variables become secrets if the values come from
+    /// outside the file.
     pub(crate) fn agents(
         &self,
         prefix: Option<&Name>,
@@ -108,36 +113,56 @@ impl Extension {
     ) -> Result<Vec<ImportedAgent>, String> {
         let mut agents = Vec::new();
         for (name, fields) in &self.agents {
-            let with_name = |error: String| format!("x-covey: agents: {name}: {error}");
-            let fields = named(name, fields).map_err(with_name)?;
-            let mut agent =
-                agent(name.clone(), fields, |fields| parse(&fields)).map_err(with_name)?;
-            if let Some(prefix) = prefix {
-                self.add_prefix(prefix, &mut agent.spec).map_err(with_name)?;
-            }
+            let mut agent = self
+                .read_agent(name, fields, prefix)
+                .map_err(|error| format!("x-covey: agents: {name}: {error}"))?;
+
+            // A value that the file itself states stays plain, even if it looks like a credential.
             let origins = VariableOrigins { references, sources: [].into(), plain };
             let mut plain = plain.to_vec();
             if let Some(env) = access::variables_mut(&mut agent.spec.runtime) {
-                let stated =
-                    env.iter().filter(|(name, value)| origins.source(name, value).is_none());
-                plain.extend(stated.map(|(name, _)| name.clone()));
+                for (variable, value) in env.iter() {
+                    if origins.source(variable, value).is_none() {
+                        plain.push(variable.clone());
+                    }
+                }
             }
+
             access::derive(&mut agent, &VariableOrigins { plain: &plain, ..origins }, notes)?;
             agents.push(agent);
         }
+
         Ok(agents)
     }
 
-    /// Puts `prefix` before the name of an agent, and before those of the file's agents that it names.
+    /// Reads one entry of `agents`.
+    fn read_agent(
+        &self,
+        name: &str,
+        fields: &Value,
+        prefix: Option<&Name>,
+    ) -> Result<ImportedAgent, String> {
+        let fields = named(name, fields)?;
+        let mut agent = agent(name.to_owned(), fields, |fields| parse(&fields))?;
+        if let Some(prefix) = prefix {
+            self.add_prefix(prefix, &mut agent.spec)?;
+        }
+
+        Ok(agent)
+    }
+
+    /// Adds `prefix` to the name of an agent, and to its references to other agents of the file.
     fn add_prefix(&self, prefix: &Name, spec: &mut AgentSpec) -> Result<(), String> {
         let dependencies = spec.depends_on.iter_mut().map(|dependency| &mut dependency.on);
         let related = dependencies.chain(&mut spec.placement.near).chain(&mut spec.placement.apart);
+
         for name in related.chain([&mut spec.name]) {
             if self.agents.contains_key(name.as_str()) {
                 *name =
                     Name::new(&format!("{prefix}-{name}")).map_err(|error| error.to_string())?;
             }
         }
+
         Ok(())
     }
 
@@ -146,21 +171,34 @@ impl Extension {
         &self,
         namespace: Option<&Name>,
     ) -> Result<Vec<ImportedSchedule>, String> {
-        let read = |name: &str, fields: &Value| -> Result<ImportedSchedule, String> {
-            let name = namespace.map_or_else(|| name.to_owned(), |space| format!("{space}/{name}"));
-            let mut schedule: ImportedSchedule = parse(&Value::Object(named(&name, fields)?))?;
-            schedule.check()?;
-            if let Some(task) = &mut schedule.task {
-                task.capabilities.sort_unstable();
-                task.capabilities.dedup();
-            }
-            Ok(schedule)
-        };
-        let schedule = |(name, fields): (&String, &Value)| {
-            read(name, fields).map_err(|error| format!("x-covey: schedules: {name}: {error}"))
-        };
-        self.schedules.iter().map(schedule).collect()
+        let mut schedules = Vec::new();
+        for (name, fields) in &self.schedules {
+            let full_name = match namespace {
+                Some(namespace) => format!("{namespace}/{name}"),
+                None => name.clone(),
+            };
+            let schedule = read_schedule(&full_name, fields)
+                .map_err(|error| format!("x-covey: schedules: {name}: {error}"))?;
+            schedules.push(schedule);
+        }
+
+        Ok(schedules)
     }
+}
+
+/// Reads one entry of `schedules`.
+fn read_schedule(name: &str, fields: &Value) -> Result<ImportedSchedule, String> {
+    let fields = named(name, fields)?;
+    let mut schedule: ImportedSchedule = parse(&Value::Object(fields))?;
+    schedule.check()?;
+
+    // Capabilities are a set, so their order must not count as a change.
+    if let Some(task) = &mut schedule.task {
+        task.capabilities.sort_unstable();
+        task.capabilities.dedup();
+    }
+
+    Ok(schedule)
 }
 
 /// Returns the fields of an entry, together with its name.
@@ -172,7 +210,8 @@ fn named(name: &str, fields: &Value) -> Result<Map<String, Value>, String> {
     }
 }
 
-/// Returns an agent with `on` and `stopped` of `fields`; `to_spec` reads the other fields.
+/// Builds an agent from `fields`. `on` and `stopped` are not part of a specification, so they are
+/// taken out before `to_spec` reads the rest.
 fn agent(
     name: String,
     mut fields: Map<String, Value>,
@@ -180,8 +219,10 @@ fn agent(
 ) -> Result<ImportedAgent, String> {
     let on = fields.remove("on").unwrap_or_default();
     let on: Option<String> = parse(&on).map_err(|error| format!("on: {error}"))?;
+
     let is_stopped = fields.remove("stopped").unwrap_or(Value::Bool(false));
     let is_stopped: bool = parse(&is_stopped).map_err(|error| format!("stopped: {error}"))?;
+
     let spec = to_spec(Value::Object(fields))?;
     Ok(ImportedAgent { on, is_stopped, ..ImportedAgent::new(name, spec) })
 }
@@ -209,6 +250,8 @@ fn merge_fields(base: &mut Value, fields: &Value) {
 /// Parses a value, and refuses the keys that its type would ignore.
 fn parse<T: Serialize + DeserializeOwned>(value: &Value) -> Result<T, String> {
     let parsed: T = serde_json::from_value(value.clone()).map_err(|error| error.to_string())?;
+
+    // A key that does not survive the round trip was ignored.
     let known = serde_json::to_value(&parsed).map_err(|error| error.to_string())?;
     match ignored_key(value, &known) {
         Some(key) => Err(format!("unknown field `{key}`")),
@@ -216,34 +259,55 @@ fn parse<T: Serialize + DeserializeOwned>(value: &Value) -> Result<T, String> {
     }
 }
 
-/// Returns a key of `stated` that `known` lacks. Empty values do not count: types omit their defaults.
+/// Returns the path of the first key in `stated` that `known` lacks.
 fn ignored_key(stated: &Value, known: &Value) -> Option<String> {
-    let is_empty = |value: &Value| {
-        matches!(value, Value::Null | Value::Bool(false))
-            || value.as_array().is_some_and(Vec::is_empty)
-    };
-    stated.as_object()?.iter().find_map(|(key, value)| match known.get(key) {
-        Some(known) => ignored_key(value, known).map(|inner| format!("{key}.{inner}")),
-        None => (!is_empty(value)).then(|| key.clone()),
-    })
+    for (key, value) in stated.as_object()? {
+        match known.get(key) {
+            Some(known_value) => {
+                if let Some(inner) = ignored_key(value, known_value) {
+                    return Some(format!("{key}.{inner}"));
+                }
+            }
+            // Types omit their defaults when they are serialized, so this key may well be known.
+            None if is_empty(value) => {}
+            None => return Some(key.clone()),
+        }
+    }
+
+    None
+}
+
+fn is_empty(value: &Value) -> bool {
+    match value {
+        Value::Null | Value::Bool(false) => true,
+        Value::Array(items) => items.is_empty(),
+        _ => false,
+    }
 }
 
 /// Turns the numbers and switches in [`TEXT_FIELDS`] into texts.
 fn restore_texts(value: &mut Value) {
-    let restore = |entry: &mut Value| {
-        if entry.is_number() || entry.is_boolean() {
-            *entry = Value::String(entry.to_string());
-        }
-    };
     let Value::Object(fields) = value else { return };
-    // The parameters of a task and their schema are the user's own JSON.
-    for (key, value) in
-        fields.iter_mut().filter(|(key, _)| !matches!(key.as_str(), "params" | "check"))
-    {
-        if TEXT_FIELDS.contains(&key.as_str()) {
-            value.as_array_mut().into_iter().flatten().for_each(restore);
-            value.as_object_mut().into_iter().flat_map(Map::values_mut).for_each(restore);
+
+    for (key, field) in fields {
+        // The parameters of a task and their schema are the user's own JSON.
+        if matches!(key.as_str(), "params" | "check") {
+            continue;
         }
-        restore_texts(value);
+
+        if TEXT_FIELDS.contains(&key.as_str()) {
+            match field {
+                Value::Array(items) => items.iter_mut().for_each(restore_text),
+                Value::Object(entries) => entries.values_mut().for_each(restore_text),
+                _ => {}
+            }
+        }
+        restore_texts(field);
+    }
+}
+
+fn restore_text(entry: &mut Value) {
+    if entry.is_number() || entry.is_boolean() {
+        *entry = Value::String(entry.to_string());
     }
 }

@@ -1,4 +1,8 @@
-//! Files that an import reads: supplied texts, or else those on the disk.
+//! Access to the files that an import reads.
+//!
+//! The caller may supply the text of any file, which then takes the place of the file on the disk.
+//! Every lookup is recorded, even that of a missing file, so that another computer can later make
+//! the same plan from the recorded texts alone.
 
 use std::{
     cell::RefCell,
@@ -10,8 +14,8 @@ use std::{
 use serde::{Deserialize, Serialize};
 use ts_rs::TS;
 
-/// Maximum size of a file that is read, in bytes. Large compose files have 50 kB; an export contains
-/// the files of programs, and has to fit into one request.
+/// Maximum size of a file that is read, in bytes. Large compose files have 50 kB; an export
+/// contains the files of programs, and has to fit into one request.
 const MAX_FILE_LEN: u64 = 2 << 20;
 
 /// Use of the disk for files that are not supplied.
@@ -53,9 +57,11 @@ impl std::fmt::Debug for SourceFile {
 /// Reader that records each file that it looks for.
 #[derive(Debug)]
 pub(crate) struct FileReader<'a> {
+    /// Texts that replace files on the disk; `None` for a file that counts as missing.
     supplied: &'a BTreeMap<PathBuf, Option<String>>,
     disk: DiskAccess,
     recorded: RefCell<BTreeMap<PathBuf, SourceFile>>,
+    /// Path of the last read that failed.
     unreadable: RefCell<Option<PathBuf>>,
 }
 
@@ -84,12 +90,32 @@ impl<'a> FileReader<'a> {
             }
         };
 
+        // Collecting the components normalizes the path, so that `a/./b` is recorded as `a/b`.
         let file = SourceFile { kind, text: text.clone() };
         self.recorded.borrow_mut().entry(path.components().collect()).or_insert(file);
         Ok(text)
     }
 
-    /// Returns `true` if `path` is known not to exist. A path in a closed folder may exist.
+    /// Returns the joined texts of `env_files`. If there are none, reads the optional `.env` in
+    /// `folder` instead.
+    pub(crate) fn read_env_files(
+        &self,
+        env_files: &[PathBuf],
+        folder: &Path,
+    ) -> Result<String, String> {
+        if env_files.is_empty() {
+            let text = self.read_if_present(&folder.join(".env"), FileRole::Variables)?;
+            return Ok(text.unwrap_or_default());
+        }
+
+        let mut texts = Vec::new();
+        for path in env_files {
+            texts.push(self.read(path, FileRole::Variables)?);
+        }
+        Ok(texts.join("\n"))
+    }
+
+    /// Returns `true` if `path` is known not to exist. A path in an unreadable folder may exist.
     pub(crate) fn is_missing(&self, path: &Path) -> bool {
         self.disk == DiskAccess::Read && matches!(path.try_exists(), Ok(false))
     }
@@ -104,6 +130,7 @@ impl<'a> FileReader<'a> {
         self.unreadable.borrow().clone()
     }
 
+    /// Records `path` as unreadable, and returns the error message.
     fn fail(&self, path: &Path, reason: &str) -> String {
         self.unreadable.replace(Some(path.components().collect()));
         format!("cannot read {}: {reason}", path.display())

@@ -1,4 +1,7 @@
 //! Formats of files, and the choice of their reader.
+//!
+//! The entry points of an import are here: [`plan_file`] for a file in a folder, and [`plan_text`]
+//! for a bare text. Both choose the reader by the name of the file.
 
 use std::{ffi::OsStr, path::Path};
 
@@ -33,26 +36,43 @@ impl FileFormat {
     #[must_use]
     pub fn of(name: &Path, text: &str) -> Option<Self> {
         let format = Self::by_name(name)?;
-        let yaml = || Yaml::read(text, |text| Ok(text.to_owned())).ok();
-        let json = || assistant::read_json::<Value>(text).ok();
-        // A file with a syntax error keeps the format of its name, so that its plan shows the error.
-        let (is_workflow, is_format) = match format {
-            Self::Compose => yaml().map_or((false, true), |root| {
-                let keys = ["services", "include", Extension::KEY];
-                (root.get("steps").is_some(), keys.iter().any(|key| root.get(key).is_some()))
-            }),
-            Self::Assistant => json().map_or((false, true), |root| {
-                let servers = root.get("mcpServers").or_else(|| root.get("servers"));
-                (root.get("steps").is_some(), servers.is_some())
-            }),
-            Self::Procfile | Self::Workflow => (false, true),
+
+        // A file with a syntax error keeps the format of its name, so that its plan shows the
+        // error.
+        let has_steps = match format {
+            Self::Compose => {
+                let Ok(root) = Yaml::read(text, |text| Ok(text.to_owned())) else {
+                    return Some(format);
+                };
+                let compose_keys = ["services", "include", Extension::KEY];
+                if compose_keys.iter().any(|key| root.get(key).is_some()) {
+                    return Some(format);
+                }
+
+                root.get("steps").is_some()
+            }
+            Self::Assistant => {
+                let Ok(root) = assistant::read_json::<Value>(text) else { return Some(format) };
+                if root.get("mcpServers").is_some() || root.get("servers").is_some() {
+                    return Some(format);
+                }
+
+                root.get("steps").is_some()
+            }
+            Self::Procfile | Self::Workflow => return Some(format),
         };
-        if is_format { Some(format) } else { is_workflow.then_some(Self::Workflow) }
+
+        // The contents are not what the name suggests, but workflows are YAML or JSON too.
+        if has_steps { Some(Self::Workflow) } else { None }
     }
 
+    /// Returns the format that the name of a file suggests.
     fn by_name(name: &Path) -> Option<Self> {
+        if name.file_stem() == Some(OsStr::new("Procfile")) {
+            return Some(Self::Procfile);
+        }
+
         match name.extension().and_then(OsStr::to_str) {
-            _ if name.file_stem() == Some(OsStr::new("Procfile")) => Some(Self::Procfile),
             Some("yaml" | "yml") => Some(Self::Compose),
             Some("json") => Some(Self::Assistant),
             _ => None,
@@ -77,20 +97,17 @@ fn read_and_plan(
     files: &FileReader<'_>,
 ) -> Result<ImportPlan, ImportError> {
     let is_on_disk = options.disk == DiskAccess::Read && !options.files.contains_key(file);
-    let real_path = is_on_disk.then(|| dunce::canonicalize(file).ok()).flatten();
-    let path = real_path.unwrap_or_else(|| file.to_owned());
+    let path = if is_on_disk && let Ok(real_path) = dunce::canonicalize(file) {
+        real_path
+    } else {
+        file.to_owned()
+    };
+
     let text = files.read(&path, FileRole::Compose)?;
     let folder = options.folder.as_deref().or(path.parent()).unwrap_or(Path::new("/")).to_owned();
+    let dot_env = files.read_env_files(&options.env_files, &folder)?;
 
-    let mut env_texts = Vec::new();
-    for env_file in &options.env_files {
-        env_texts.push(files.read(env_file, FileRole::Variables)?);
-    }
-    if options.env_files.is_empty() {
-        env_texts.extend(files.read_if_present(&folder.join(".env"), FileRole::Variables)?);
-    }
-
-    let (name, dot_env) = (file_name(&path), env_texts.join("\n"));
+    let name = file_name(&path);
     let source = ImportSource { name, path, text, folder: Some(folder), dot_env, options, files };
     plan(&source).map_err(|error| ImportError {
         message: format!("{}: {}", file.display(), error.message),
@@ -108,20 +125,31 @@ pub fn plan_text(
     text: String,
     options: &ImportOptions,
 ) -> Result<ImportPlan, ImportError> {
-    let (path, name) = (name.to_owned(), file_name(name));
-    let files = &FileReader::new(&options.files, options.disk);
-    plan(&ImportSource { name, path, text, folder: None, dot_env: String::new(), options, files })
+    let files = FileReader::new(&options.files, options.disk);
+    let source = ImportSource {
+        name: file_name(name),
+        path: name.to_owned(),
+        text,
+        folder: None,
+        dot_env: String::new(),
+        options,
+        files: &files,
+    };
+
+    plan(&source)
 }
 
 fn file_name(path: &Path) -> String {
     path.file_name().unwrap_or_default().to_string_lossy().into_owned()
 }
 
+/// Hands `source` to the reader for its format.
 fn plan(source: &ImportSource<'_>) -> Result<ImportPlan, ImportError> {
     let format = FileFormat::by_name(Path::new(&source.name));
     if format != Some(FileFormat::Compose) && !source.options.overrides.is_empty() {
         return Err("only compose files can be merged; apply each file alone".to_owned().into());
     }
+
     match format {
         Some(FileFormat::Procfile) => Ok(procfile::plan(source)?),
         Some(FileFormat::Compose) => compose::plan(source),

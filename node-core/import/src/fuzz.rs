@@ -1,4 +1,4 @@
-//! Parsers of imported files under fuzzing.
+//! Fuzz targets for the parsers of imported files. No input may make a parser panic.
 
 use std::{collections::BTreeMap, path::Path};
 
@@ -15,7 +15,7 @@ pub const PARSERS: &[Parser] = &[
     Parser::new("yaml", check_yaml, || files(".yml")),
 ];
 
-/// Returns the examples and the files of the tests whose names end with `ending`.
+/// Returns the seed inputs: the examples and test files whose names end with `ending`.
 fn files(ending: &str) -> Vec<Vec<u8>> {
     ["examples/import", "node-core/cli/src/import/tests"]
         .map(|folder| fixtures(folder, ending))
@@ -25,6 +25,7 @@ fn files(ending: &str) -> Vec<Vec<u8>> {
 fn plan(name: &str, bytes: &[u8]) {
     let text = String::from_utf8_lossy(bytes).into_owned();
     consume(FileFormat::of(Path::new(name), &text));
+
     let options = ImportOptions { name: Some("fuzz".to_owned()), ..ImportOptions::default() };
     consume(plan_text(Path::new(name), text, &options));
 }

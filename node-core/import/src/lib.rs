@@ -1,8 +1,8 @@
 //! Import: turns compose files, Procfiles and the MCP servers of assistants into plans of agents.
 //!
 //! A plan lists the agents in start order, their access, and every difference between them and
-//! the file. Its comparison with a cluster gives the steps that apply the file, and an export is the
-//! file whose comparison has none.
+//! the file. Comparing the plan with a cluster gives the steps that apply the file. An export goes
+//! the other way: it writes a file that describes the cluster as it is.
 //!
 //! # Not here
 //!
@@ -37,7 +37,7 @@ pub use adoption::ComposeOrigin;
 pub use compare::{
     ClusterContents, ExistingAgent, ImportAction, ImportComparison, ImportStep, ImportSubject,
 };
-pub use compose::DEFAULT_FILES;
+pub use compose::{DEFAULT_FILES, is_http_port, parse_binding};
 pub use export::ClusterFile;
 pub use files::{DiskAccess, FileRole, SourceFile};
 pub use format::{FileFormat, plan_file, plan_text};

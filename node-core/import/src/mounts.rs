@@ -1,6 +1,9 @@
 //! Classes for the mounts of a stack, as a function of facts about its computer.
 //!
-//! A choice of a person comes first, then the stored class, and then the default for the facts.
+//! The *class* of a mount says what happens to its files when the stack moves: data follows the
+//! stack in snapshots, a network share is reachable from elsewhere, and other files keep the stack
+//! on its computer. The user's choice comes first, then the class that the cluster has stored, and
+//! then the default that the facts suggest.
 //!
 //! # Not here
 //!

@@ -1,4 +1,7 @@
 //! Passwords in the texts that a cluster stores without encryption.
+//!
+//! Secrets are encrypted, but a user may also have typed a password into a command or a label. An
+//! export, and the report on a stolen computer, use this search to warn about such places.
 
 use std::collections::BTreeSet;
 
@@ -21,27 +24,35 @@ impl ClusterContents {
     #[must_use]
     pub fn plain_passwords(&self) -> PlainPasswords {
         let mut found = PlainPasswords::default();
-        let mut search = |owner: &Name, fields: Vec<PlainField>| {
-            for field in fields {
-                let secrets = self.secrets.iter().filter(|(_, value)| {
-                    value
-                        .as_ref()
-                        .is_some_and(|value| credential::occurs(value.reveal(), &field.text))
-                });
-                let secrets: Vec<SecretName> = secrets.map(|(name, _)| name.clone()).collect();
-                if !secrets.is_empty() || field.looks_like_password() {
-                    found.places.insert(format!("{owner}: {}", field.name()));
-                }
-                found.secrets.extend(secrets);
-            }
-        };
 
         for agent in &self.agents {
-            search(&agent.spec.name, PlainField::of_agent(&agent.spec));
+            for field in PlainField::of_agent(&agent.spec) {
+                self.search_field(&agent.spec.name, &field, &mut found);
+            }
         }
         for schedule in &self.schedules {
-            search(&schedule.name, PlainField::of_schedule(schedule));
+            for field in PlainField::of_schedule(schedule) {
+                self.search_field(&schedule.name, &field, &mut found);
+            }
         }
+
         found
+    }
+
+    /// Adds the passwords in one field of the agent or schedule `owner` to `found`.
+    fn search_field(&self, owner: &Name, field: &PlainField, found: &mut PlainPasswords) {
+        let mut has_secret = false;
+        for (name, value) in &self.secrets {
+            if let Some(value) = value
+                && credential::occurs(value.reveal(), &field.text)
+            {
+                found.secrets.insert(name.clone());
+                has_secret = true;
+            }
+        }
+
+        if has_secret || field.looks_like_password() {
+            found.places.insert(format!("{owner}: {}", field.name()));
+        }
     }
 }

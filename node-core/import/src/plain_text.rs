@@ -42,6 +42,8 @@ impl PlainField {
     pub(crate) fn of_agent(spec: &AgentSpec) -> Vec<Self> {
         let mut spec = spec.clone();
         spec.set_document(None);
+
+        // The contents of files are bytes, so they are taken out and decoded here.
         let mut fields = Vec::new();
         if let Runtime::Program(program) = &mut spec.runtime {
             fields.extend(program.files.drain(..).map(|file| Self {
@@ -63,9 +65,12 @@ impl PlainField {
 
     /// Returns the name of the field for people, such as `db.health.test`.
     pub(crate) fn name(&self) -> String {
-        let keys = self.path.iter().map(String::as_str);
-        let keys = keys.skip_while(|key| matches!(*key, "runtime" | "services" | "job"));
-        keys.collect::<Vec<_>>().join(".")
+        self.path
+            .iter()
+            .map(String::as_str)
+            .skip_while(|key| matches!(*key, "runtime" | "services" | "job"))
+            .collect::<Vec<_>>()
+            .join(".")
     }
 
     /// Returns `true` if the field is an environment variable.
@@ -76,16 +81,20 @@ impl PlainField {
     /// Returns `true` if the name or the text of the field suggests a password.
     pub(crate) fn looks_like_password(&self) -> bool {
         let key = self.path.last().map_or("", String::as_str);
-        let is_option = |word: &str| {
-            let (name, value) = word.split_once('=').unwrap_or((word, ""));
-            (word.starts_with("--") || !value.is_empty())
-                && !value.starts_with('$')
-                && credential::is_credential(name, value)
-        };
+
         key.ends_with(".env")
             || credential::is_credential(key, &self.text)
-            || self.text.split_whitespace().any(is_option)
+            || self.text.split_whitespace().any(is_password_argument)
     }
+}
+
+/// Whether a word of a command passes a credential, as `--password` and `TOKEN=abc` do.
+fn is_password_argument(word: &str) -> bool {
+    let (name, value) = word.split_once('=').unwrap_or((word, ""));
+    let is_option_or_assignment = word.starts_with("--") || !value.is_empty();
+    let is_reference = value.starts_with('$');
+
+    is_option_or_assignment && !is_reference && credential::is_credential(name, value)
 }
 
 fn to_value(item: &impl Serialize) -> Value {
@@ -100,17 +109,25 @@ fn collect(path: &[String], value: &Value, fields: &mut Vec<PlainField>) {
             fields.push(PlainField { path: path.to_vec(), text: text.clone() });
         }
         Value::Array(items) => {
-            // Compose splits a command into words, and with it a value that has spaces.
-            match items.iter().map(Value::as_str).collect::<Option<Vec<_>>>() {
-                Some(words) => collect(path, &words.join(" ").into(), fields),
-                None => items.iter().for_each(|item| collect(path, item, fields)),
+            // Compose splits a command into words, and so also splits a password that has spaces.
+            // A list of strings is therefore joined into one text.
+            let words: Option<Vec<&str>> = items.iter().map(Value::as_str).collect();
+            if let Some(words) = words {
+                collect(path, &Value::String(words.join(" ")), fields);
+            } else {
+                for item in items {
+                    collect(path, item, fields);
+                }
             }
         }
         Value::Object(entries) => {
+            // A key that the user has chosen may equal the name of an identifier field.
             let is_map = path.last().is_some_and(|key| MAP_FIELDS.contains(&key.as_str()));
             for (key, entry) in entries {
                 if is_map || !IDENTIFIER_FIELDS.contains(&key.as_str()) {
-                    collect(&[path, std::slice::from_ref(key)].concat(), entry, fields);
+                    let mut entry_path = path.to_vec();
+                    entry_path.push(key.clone());
+                    collect(&entry_path, entry, fields);
                 }
             }
         }

@@ -1,4 +1,8 @@
 //! Plan of an import: the agents, and their differences from the file.
+//!
+//! The reader of each file format produces an [`ImportPlan`]. The command line and the panel show
+//! it to the user, who consents to the access that the agents get, and a node then applies it.
+//! *Notes* tell the user where the agents differ from the file, and what remains to be done.
 
 mod adoption;
 
@@ -23,7 +27,7 @@ use crate::{schedule::ImportedSchedule, stack::StackSources};
 /// Timeout for the start of a program with a port, in milliseconds: servers load data first.
 pub const SERVER_START_MS: u64 = 60_000;
 
-/// Field of an agent's metadata with the origin of the file that describes the agent.
+/// Field of an agent's metadata that identifies the file which describes the agent.
 pub(crate) const ORIGIN_FIELD: &str = "file";
 
 /// Agents that an import starts, and their differences from the file.
@@ -40,9 +44,9 @@ pub struct ImportPlan {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 #[serde(rename_all = "snake_case", tag = "kind")]
 pub enum ImportScope {
-    /// None: the plan comes from no file.
+    /// Nothing belongs to the plan, because it does not come from a file.
     Listed,
-    /// Agents with `origin` in the field `file` of their metadata, and the schedules in `namespace`.
+    /// Agents whose metadata field `file` has `origin`, and the schedules in `namespace`.
     File { origin: String, namespace: Option<Name> },
     /// All of them, as for an export.
     Cluster,
@@ -94,7 +98,7 @@ pub struct PlannedMount {
     pub reason: String,
     /// Size of the files in bytes; `None` if the plan has not measured it.
     pub bytes: Option<u64>,
-    /// Number of files; `None` like `bytes`.
+    /// Number of files; `None` if the plan has not counted them.
     pub files: Option<u64>,
     /// Bytes that the files and one snapshot take on each computer; `None` without a snapshot of
     /// its own, or without a size.
@@ -222,7 +226,8 @@ impl ImportedAgent {
         Self { sources, ..self }
     }
 
-    /// Returns `true` for a stack whose mounts get classes. Replicas would need folders of their own.
+    /// Returns `true` for a stack whose mounts get classes. A replicated stack gets none, because
+    /// each replica would need folders of its own.
     #[must_use]
     pub fn has_mount_classes(&self) -> bool {
         matches!(&self.spec.runtime, Runtime::Project(project) if project.compose_name.is_some())
@@ -245,10 +250,21 @@ impl ImportedAgent {
     /// or has done its work.
     #[must_use]
     pub fn has_started(&self, phase: Option<AgentPhase>, last_exit: Option<&AgentExit>) -> bool {
-        if phase == Some(AgentPhase::Finished) {
-            return last_exit.is_some_and(|exit| exit.reason.is_clean());
+        match phase {
+            Some(AgentPhase::Finished) => last_exit.is_some_and(|exit| exit.reason.is_clean()),
+            Some(AgentPhase::Running) => !self.ends_first,
+            _ => false,
         }
-        phase == Some(AgentPhase::Running) && !self.ends_first
+    }
+
+    /// Whether this agent has to start after any of `others`.
+    fn waits_for_any(&self, others: &[Self]) -> bool {
+        self.spec
+            .depends_on
+            .iter()
+            .map(|dependency| &dependency.on)
+            .chain(&self.after)
+            .any(|name| others.iter().any(|other| other.spec.name == *name))
     }
 }
 
@@ -257,21 +273,13 @@ impl ImportPlan {
     ///
     /// # Errors
     ///
-    /// The dependencies form a circle.
+    /// The dependencies form a cycle.
     pub fn new(mut unsorted: Vec<ImportedAgent>, mut notes: ImportNotes) -> Result<Self, String> {
+        // Always taking the first agent that is ready keeps the given order where possible.
         let mut agents = Vec::new();
         while !unsorted.is_empty() {
-            let is_ready = |agent: &ImportedAgent| {
-                let mut prerequisites = agent
-                    .spec
-                    .depends_on
-                    .iter()
-                    .map(|dependency| &dependency.on)
-                    .chain(&agent.after);
-                !prerequisites
-                    .any(|name| unsorted.iter().any(|candidate| candidate.spec.name == *name))
-            };
-            let Some(next) = unsorted.iter().position(is_ready) else {
+            let Some(next) = unsorted.iter().position(|agent| !agent.waits_for_any(&unsorted))
+            else {
                 let names: Vec<&str> = unsorted.iter().map(|agent| &*agent.service).collect();
                 return Err(format!("circular dependency among {}", names.join(", ")));
             };
@@ -286,6 +294,7 @@ impl ImportPlan {
                 notes.add(ImportNoteKind::ToDo, Some(&agent.service), note);
             }
         }
+
         Ok(Self { agents, schedules: Vec::new(), scope: ImportScope::Listed, notes })
     }
 
@@ -300,50 +309,55 @@ impl ImportPlan {
                 spec.metadata.insert(ORIGIN_FIELD.to_owned(), origin.as_str().into());
             }
         }
+
         Ok(Self { scope, ..self })
     }
 
     /// Adds the classes that a person has chosen. They take precedence over those of the file.
     pub fn choose_mounts(&mut self, choices: impl IntoIterator<Item = (String, MountClass)>) {
         for (source, class) in choices {
+            let owner = self.agents.iter().position(|agent| match &agent.spec.runtime {
+                Runtime::Project(project) => project.mount_sources().contains(source.as_str()),
+                _ => false,
+            });
+
             // An unknown source goes to the first agent, which reports it as an obstacle.
-            let mounts_it = |agent: &ImportedAgent| {
-                matches!(&agent.spec.runtime, Runtime::Project(project)
-                    if project.mount_sources().contains(source.as_str()))
-            };
-            let index = self.agents.iter().position(mounts_it).unwrap_or(0);
-            if let Some(agent) = self.agents.get_mut(index) {
+            if let Some(agent) = self.agents.get_mut(owner.unwrap_or(0)) {
                 agent.mount_choices.insert(source, class);
             }
         }
     }
 
-    /// Returns the folders of mounts that do not exist, except data, which its grant creates.
+    /// Returns the mounted folders that do not exist. Data folders are left out, because they are
+    /// created when access to them is granted.
     #[must_use]
     pub fn missing_folders(&self) -> Vec<String> {
-        let path = |note: &ImportNote| {
-            if let Some(ImportNeed::Folder { path }) = &note.need {
-                Some(path.clone())
-            } else {
-                None
+        let mut folders = Vec::new();
+        for note in &self.notes.0 {
+            let Some(ImportNeed::Folder { path }) = &note.need else { continue };
+
+            let is_data = self
+                .agents
+                .iter()
+                .flat_map(|agent| &agent.mounts)
+                .any(|mount| mount.source == *path && mount.class == MountClass::Data);
+            if !is_data {
+                folders.push(path.clone());
             }
-        };
-        let is_data = |path: &String| {
-            let mut mounts = self.agents.iter().flat_map(|agent| &agent.mounts);
-            mounts.any(|mount| mount.source == *path && mount.class == MountClass::Data)
-        };
-        self.notes.0.iter().filter_map(path).filter(|path| !is_data(path)).collect()
+        }
+
+        folders
     }
 
     /// Returns the plan without the values of its secrets and without its text, for output.
     #[must_use]
     pub fn without_secrets(&self) -> Self {
-        let agent = |agent: &ImportedAgent| ImportedAgent {
-            secrets: Vec::new(),
-            sources: None,
-            ..agent.clone()
-        };
-        Self { agents: self.agents.iter().map(agent).collect(), ..self.clone() }
+        let mut plan = self.clone();
+        for agent in &mut plan.agents {
+            agent.secrets.clear();
+            agent.sources = None;
+        }
+        plan
     }
 }
 
@@ -386,6 +400,7 @@ impl ImportNotes {
         }
     }
 
+    /// Adds a note. If an equal note exists, only adds `service` to that note.
     fn push(
         &mut self,
         kind: ImportNoteKind,
@@ -394,15 +409,16 @@ impl ImportNotes {
         need: Option<ImportNeed>,
     ) {
         let same_note = self.0.iter_mut().find(|note| note.kind == kind && note.text == text);
-        match (same_note, service) {
-            (Some(note), Some(service)) if !note.services.iter().any(|name| name == service) => {
-                note.services.push(service.to_owned());
-            }
-            (Some(_), _) => {}
-            (None, service) => {
-                let services = service.map(str::to_owned).into_iter().collect();
-                self.0.push(ImportNote { kind, services, text, need });
-            }
+        let Some(note) = same_note else {
+            let services = Vec::from_iter(service.map(str::to_owned));
+            self.0.push(ImportNote { kind, services, text, need });
+            return;
+        };
+
+        if let Some(service) = service
+            && !note.services.iter().any(|name| name == service)
+        {
+            note.services.push(service.to_owned());
         }
     }
 }
@@ -415,9 +431,12 @@ pub fn http_address(agent: &Name) -> String {
 
 /// Returns the name of the agent for a service: lower-case letters, digits and hyphens.
 pub(crate) fn agent_name(prefix: Option<&Name>, service: &str) -> Result<Name, String> {
-    let sanitize = |c: char| if c.is_ascii_alphanumeric() { c.to_ascii_lowercase() } else { '-' };
-    let name: String = service.chars().map(sanitize).collect();
-    let name = name.trim_matches('-');
-    let name = prefix.map_or_else(|| name.to_owned(), |prefix| format!("{prefix}-{name}"));
+    let sanitized = service.replace(|c: char| !c.is_ascii_alphanumeric(), "-").to_ascii_lowercase();
+    let own_name = sanitized.trim_matches('-');
+
+    let name = match prefix {
+        Some(prefix) => format!("{prefix}-{own_name}"),
+        None => own_name.to_owned(),
+    };
     Name::new(&name).map_err(|error| format!("{service}: no name for an agent: {error}"))
 }

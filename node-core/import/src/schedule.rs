@@ -1,4 +1,7 @@
 //! Schedules as a file states them.
+//!
+//! At the times of its cron line, a schedule either runs a command (a *job*) or calls a method of
+//! an agent (a *task*). The same types serve for the import and for the export.
 
 use covey_cluster_logic::{
     schedules::{AloneRule, MissedRule, OverlapRule},
@@ -16,7 +19,8 @@ pub struct ImportedSchedule {
     pub name: Name,
     /// Cron line: minute, hour, day of the month, month, day of the week; optionally seconds first.
     pub cron: String,
-    /// Name of the time zone; `None`: the present one, or that of the applying computer.
+    /// Name of the time zone. With `None`, an existing schedule keeps its zone, and a new schedule
+    /// gets the zone of the computer that applies the file.
     pub zone: Option<String>,
     #[serde(default)]
     pub missed: MissedRule,

@@ -26,7 +26,7 @@ pub struct ImportOptions {
     pub overrides: Vec<PathBuf>,
     /// Name of the project in Compose, as with its option `--project-name`.
     pub name: Option<String>,
-    /// Folder in which relative paths begin; default: that of the file.
+    /// Folder in which relative paths begin; by default the folder of the file.
     pub folder: Option<PathBuf>,
     /// Files that are read in place of `.env`.
     pub env_files: Vec<PathBuf>,
@@ -63,19 +63,24 @@ pub(crate) struct ImportSource<'a> {
 }
 
 impl ImportOptions {
-    /// Returns the prefix of a stack's containers, networks and volumes. A project with a stated
-    /// `name` keeps those of Compose, so that two computers can each adopt one of that name.
+    /// Returns the prefix of a stack's containers, networks and volumes.
+    ///
+    /// A project with a stated `name` has no prefix and keeps the names that Compose gave them, so
+    /// that two computers can each adopt a project of that name.
     pub(crate) fn engine_prefix(&self) -> Option<&Name> {
-        self.prefix.as_ref().filter(|_| self.name.is_none())
+        if self.name.is_some() { None } else { self.prefix.as_ref() }
     }
 }
 
 impl ImportSource<'_> {
-    /// Returns the origin of agents that belong to this very file, and to its prefix.
+    /// Returns the text that marks agents as coming from this file, imported with this prefix.
     pub(crate) fn origin(&self) -> String {
         let path = self.folder.as_deref().unwrap_or(Path::new("")).join(&self.name);
-        let prefix = self.options.prefix.as_ref().map(|prefix| format!(" as {prefix}"));
-        format!("{}{}", path.display(), prefix.unwrap_or_default())
+
+        match &self.options.prefix {
+            Some(prefix) => format!("{} as {prefix}", path.display()),
+            None => path.display().to_string(),
+        }
     }
 }
 

@@ -1,4 +1,6 @@
-//! Compose text of a stack: all that its plan was read from, so that any computer can read it again.
+//! Compose text of a stack: the files, variables and options from which its plan was made.
+//!
+//! The cluster stores the text, so that any computer can show it, edit it and plan it again.
 //!
 //! # Not here
 //!

@@ -1,4 +1,8 @@
 //! Variables: files such as `.env`, and references such as `${PORT:-8000}`.
+//!
+//! The syntax follows Compose. `Variables` also remembers which names were used and which had no
+//! value. From this, the plan learns which values come from outside the file, and which variables
+//! the user still has to set.
 
 use std::{
     cell::RefCell,
@@ -63,21 +67,21 @@ impl Variables {
         text: &str,
         earlier: &BTreeMap<String, String>,
     ) -> Result<Vec<(String, String)>, String> {
-        let values = self.values.clone();
+        let saved = self.values.clone();
         let pairs = self.read_lines(text, earlier);
-        self.values = values;
+        self.values = saved;
         pairs
     }
 
-    /// Runs `read` with the variables of an environment file in addition, which are gone afterwards.
+    /// Adds the variables of an environment file for as long as `read` runs.
     pub(crate) fn with_file<T>(
         &mut self,
         text: &str,
         read: impl FnOnce(&mut Self) -> Result<T, String>,
     ) -> Result<T, String> {
-        let values = self.values.clone();
+        let saved = self.values.clone();
         let result = self.read_lines(text, &BTreeMap::new()).and_then(|_| read(self));
-        self.values = values;
+        self.values = saved;
         result
     }
 
@@ -87,19 +91,23 @@ impl Variables {
     pub(crate) fn expand(&mut self, text: &str) -> Result<String, String> {
         let mut out = String::new();
         let mut rest = text;
+
         while let Some((before, after)) = rest.split_once('$') {
             out.push_str(before);
+
             if let Some(after) = after.strip_prefix('$') {
+                // `$$` is an escaped `$`.
                 out.push('$');
                 rest = after;
             } else if let Some(inner) = after.strip_prefix('{') {
-                let parts = closing_brace(inner).and_then(|end| inner.split_at_checked(end));
-                let (reference, after) =
-                    parts.ok_or_else(|| format!("{text:?} has a `${{` without its `}}`"))?;
+                let Some(end) = closing_brace(inner) else {
+                    return Err(format!("{text:?} has a `${{` without its `}}`"));
+                };
+                let (reference, after) = inner.split_at(end);
                 out.push_str(&self.value(reference)?);
                 rest = after.strip_prefix('}').unwrap_or(after);
             } else {
-                // A `$` before no name stands for itself, as at the end of a regular expression.
+                // A `$` without a name stands for itself, as at the end of a regular expression.
                 let (name, after) = split_name(after);
                 if name.is_empty() {
                     out.push('$');
@@ -108,10 +116,12 @@ impl Variables {
                 }
                 rest = after;
             }
+
             if out.len() > Self::MAX_LEN {
                 return Err(format!("a value has more than {} bytes", Self::MAX_LEN));
             }
         }
+
         out.push_str(rest);
         Ok(out)
     }
@@ -122,27 +132,35 @@ impl Variables {
         if name.is_empty() {
             return Err(format!("`${{{reference}}}` names no variable; write `$$` for a `$`"));
         }
+
         let value = self.get(name).map(str::to_owned);
-        self.used.extend(value.clone().map(|value| (name.to_owned(), value)));
+        if let Some(value) = &value {
+            self.used.insert((name.to_owned(), value.clone()));
+        }
+
+        // With a colon, an empty variable counts as unset.
         let (value, operation) = match operation.strip_prefix(':') {
             Some(operation) => (value.filter(|value| !value.is_empty()), operation),
             None => (value, operation),
         };
-        let mut operation = operation.chars();
-        let operator = operation.next();
-        let operand = operation.as_str();
-        match operator {
-            None => Ok(value.unwrap_or_else(|| {
+        let mut chars = operation.chars();
+        let operator = chars.next();
+        let operand = chars.as_str();
+
+        match (operator, value) {
+            (None | Some('-' | '?'), Some(value)) => Ok(value),
+            (None, None) => {
                 self.unset.insert(name.to_owned());
-                String::new()
-            })),
-            Some('-') => value.map_or_else(|| self.expand(operand), Ok),
-            Some('+') => value.map_or_else(|| Ok(String::new()), |_| self.expand(operand)),
-            Some('?') => value.ok_or_else(|| {
+                Ok(String::new())
+            }
+            (Some('?'), None) => {
                 self.unset.insert(name.to_owned());
-                format!("the variable {name} is required: {operand}")
-            }),
-            Some(_) => Err(format!("`${{{reference}}}` has an unknown operator")),
+                Err(format!("the variable {name} is required: {operand}"))
+            }
+            // The operand is the default of an unset variable, or the replacement of a set one.
+            (Some('-'), None) | (Some('+'), Some(_)) => self.expand(operand),
+            (Some('+'), None) => Ok(String::new()),
+            (Some(_), _) => Err(format!("`${{{reference}}}` has an unknown operator")),
         }
     }
 
@@ -153,6 +171,7 @@ impl Variables {
         text: &str,
         earlier: &BTreeMap<String, String>,
     ) -> Result<Vec<(String, String)>, String> {
+        // In references, the variables that are set already take precedence over any file.
         let given: BTreeSet<String> = self.values.keys().cloned().collect();
         self.values.extend(earlier.clone().into_iter().filter(|(name, _)| !given.contains(name)));
 
@@ -161,11 +180,14 @@ impl Variables {
         let mut rest = text.trim_start();
         while !rest.is_empty() {
             let (line, next_lines) = rest.split_once('\n').unwrap_or((rest, ""));
-            let entry = line.split(['=', ':']).next().unwrap_or(line);
-            let name = entry.strip_prefix("export ").unwrap_or(entry).trim();
+            let key = line.split(['=', ':']).next().unwrap_or(line);
+            let name = key.strip_prefix("export ").unwrap_or(key).trim();
+            let has_value = key.len() < line.len();
+
             if line.starts_with('#') {
                 rest = next_lines;
-            } else if entry.len() < line.len() {
+            } else if has_value {
+                // Split `rest` rather than `line`, because a quoted value may span lines.
                 let (_, value) = rest.split_once(['=', ':']).unwrap_or_default();
                 let (value, after) =
                     self.read_value(value).map_err(|error| format!("{name}: {error}"))?;
@@ -175,37 +197,47 @@ impl Variables {
                 pairs.push((name.to_owned(), value));
                 rest = after;
             } else {
-                pairs.extend(self.get(name).map(|value| (name.to_owned(), value.to_owned())));
+                if let Some(value) = self.get(name) {
+                    pairs.push((name.to_owned(), value.to_owned()));
+                }
                 rest = next_lines;
             }
+
             rest = rest.trim_start();
         }
+
         Ok(pairs)
     }
 
     /// Parses the value at the start of `text`, and returns it with the rest. A quoted value may
     /// span several lines. References are expanded, except within single quotes.
     fn read_value<'t>(&mut self, text: &'t str) -> Result<(String, &'t str), String> {
+        const UNCLOSED_QUOTE: &str = "the value has a quote at its beginning alone";
+
         let text = text.trim_start_matches([' ', '\t']);
-        let unclosed_quote = || "the value has a quote at its beginning alone".to_owned();
         if let Some(inner) = text.strip_prefix('\'') {
-            return unescape(inner, '\'').ok_or_else(unclosed_quote);
+            return unescape(inner, '\'').ok_or_else(|| UNCLOSED_QUOTE.to_owned());
         }
         if let Some(inner) = text.strip_prefix('"') {
-            let (value, after) = unescape(inner, '"').ok_or_else(unclosed_quote)?;
+            let (value, after) = unescape(inner, '"').ok_or(UNCLOSED_QUOTE)?;
             return Ok((self.expand(&value)?, after));
         }
+
+        // A value without quotes ends with its line, or at a comment.
         let (line, next_lines) = text.split_once('\n').unwrap_or((text, ""));
         let value = line.split_once(" #").map_or(line, |(value, _)| value);
         Ok((self.expand(value.trim())?, next_lines))
     }
 }
 
-/// Splits `text` after the name of a variable.
+/// Splits `text` after the name of a variable. The name is empty if `text` does not begin with one.
 fn split_name(text: &str) -> (&str, &str) {
-    let is_name_char = |c: char| c.is_ascii_alphanumeric() || c == '_';
-    let end = text.find(|c: char| !is_name_char(c)).unwrap_or(text.len());
-    text.split_at(if text.starts_with(|c: char| c.is_ascii_digit()) { 0 } else { end })
+    if text.starts_with(|c: char| c.is_ascii_digit()) {
+        return ("", text);
+    }
+
+    let end = text.find(|c: char| !c.is_ascii_alphanumeric() && c != '_').unwrap_or(text.len());
+    text.split_at(end)
 }
 
 /// Returns the position of the brace that ends a reference; references may contain others.
@@ -221,6 +253,7 @@ fn closing_brace(text: &str) -> Option<usize> {
         }
         previous_char = c;
     }
+
     None
 }
 
@@ -230,6 +263,7 @@ fn closing_brace(text: &str) -> Option<usize> {
 pub(crate) fn unescape(text: &str, quote: char) -> Option<(String, &str)> {
     let mut value = String::new();
     let mut chars = text.chars();
+
     loop {
         match chars.next()? {
             c if c == quote => return Some((value, chars.as_str())),

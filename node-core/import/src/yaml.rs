@@ -1,4 +1,8 @@
 //! YAML documents: anchors, merge keys, and variables in their values.
+//!
+//! `saphyr_parser` turns the text into events, from which this module builds a tree of [`Yaml`]
+//! values. The tree keeps the order of keys and the text of scalars. Because a file may come from
+//! anywhere, its nesting and the expansion of its aliases are limited.
 
 use std::{collections::BTreeMap, rc::Rc};
 
@@ -35,7 +39,7 @@ pub enum Yaml {
 pub(crate) enum Dialect {
     /// Scalars keep their text, and tags have no meaning.
     Plain,
-    /// Numbers and switches get the text that Compose gives them, and `!override` and `!reset` count.
+    /// Numbers and booleans are normalized as by Compose, and `!override` and `!reset` apply.
     Compose,
 }
 
@@ -82,6 +86,7 @@ impl Yaml {
         let parser = Parser::new_from_str(&text);
         let anchors = BTreeMap::new();
         let mut reader = YamlReader { parser, dialect, anchors, repeated_bytes: 0, expand };
+
         let mut root = None;
         loop {
             let (event, line) = reader.next_event()?;
@@ -139,11 +144,10 @@ impl Yaml {
     pub fn to_json(&self) -> Value {
         match self {
             Self::Null => Value::Null,
-            Self::Scalar(text) => {
-                let parsed_value = serde_json::from_str(text).ok();
-                let is_scalar = |value: &Value| value.is_number() || value.is_boolean();
-                parsed_value.filter(is_scalar).unwrap_or_else(|| text.as_str().into())
-            }
+            Self::Scalar(text) => match serde_json::from_str::<Value>(text) {
+                Ok(value) if value.is_number() || value.is_boolean() => value,
+                _ => text.as_str().into(),
+            },
             Self::Quoted(text) => text.as_str().into(),
             Self::Override(value) => value.to_json(),
             Self::List(items) => items.iter().map(Self::to_json).collect(),
@@ -154,49 +158,67 @@ impl Yaml {
     }
 }
 
-/// Indents each line at which the parser refuses a closing bracket. YAML demands more indentation
-/// than that of the key, but Compose does not, and people align the two.
+/// Indents each line at which the parser refuses a closing bracket.
+///
+/// People like to align a closing bracket with its key. Compose accepts that, but strict YAML
+/// demands that the bracket is indented further.
 fn indent_closing_brackets(text: &str) -> String {
-    /// Each repair parses the text again.
+    /// Repairs are limited, because each of them parses the text again.
     const MAX_REPAIRS: usize = 64;
     const INDENT: usize = 32;
 
-    let is_closing = |line: &str| line.trim_start().starts_with([']', '}']);
+    let candidates = text.lines().filter(|line| starts_with_closing_bracket(line)).count();
     let mut text = text.to_owned();
-    for _ in 0..text.lines().filter(|line| is_closing(line)).count().min(MAX_REPAIRS) {
+
+    for _ in 0..candidates.min(MAX_REPAIRS) {
         let Some(error) = Parser::new_from_str(&text).find_map(Result::err) else { break };
-        let earlier = text.split_inclusive('\n').take(error.marker().line().saturating_sub(1));
-        let start = earlier.map(str::len).sum();
-        if !is_closing(text.split_at(start).1) {
+
+        let lines_before = error.marker().line().saturating_sub(1);
+        let line_start = text.split_inclusive('\n').take(lines_before).map(str::len).sum();
+        let (_, rest) = text.split_at(line_start);
+        if !starts_with_closing_bracket(rest) {
+            // This is a real error, which the caller will find and report.
             break;
         }
-        text.insert_str(start, &" ".repeat(INDENT));
+
+        text.insert_str(line_start, &" ".repeat(INDENT));
     }
+
     text
 }
 
-/// Returns the text that Compose makes of a number or a switch without quotes: `022` is `18`, `1.50`
-/// is `1.5`, and `True` is `true`. Returns `None` for any other text.
+fn starts_with_closing_bracket(line: &str) -> bool {
+    line.trim_start().starts_with([']', '}'])
+}
+
+/// Returns the text that Compose makes of a number or a switch without quotes: `022` is `18`,
+/// `1.50` is `1.5`, and `True` is `true`. Returns `None` for any other text.
 fn typed_text(text: &str) -> Option<String> {
     if matches!(text, "True" | "TRUE" | "False" | "FALSE") {
         return Some(text.to_ascii_lowercase());
     }
+
     let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
     if !unsigned.starts_with(|c: char| c.is_ascii_digit() || c == '.') {
         return None;
     }
     let sign = if text.starts_with('-') { "-" } else { "" };
     let number = unsigned.replace('_', "");
-    let prefixes = [("0x", 16), ("0o", 8), ("0b", 2), ("0", 8), ("", 10)];
-    let integer = prefixes.into_iter().find_map(|(prefix, radix)| {
-        let digits = number.strip_prefix(prefix).filter(|digits| !digits.starts_with('+'))?;
-        u64::from_str_radix(digits, radix).ok()
-    });
-    let fraction = || number.parse::<f64>().ok().filter(|value| value.is_finite());
-    let value = integer.map(|value| value.to_string());
-    value
-        .or_else(|| fraction().map(|value| value.to_string()))
-        .map(|value| format!("{sign}{value}"))
+
+    for (prefix, radix) in [("0x", 16), ("0o", 8), ("0b", 2), ("0", 8), ("", 10)] {
+        // `from_str_radix` would accept a sign after the prefix.
+        if let Some(digits) = number.strip_prefix(prefix)
+            && !digits.starts_with('+')
+            && let Ok(integer) = u64::from_str_radix(digits, radix)
+        {
+            return Some(format!("{sign}{integer}"));
+        }
+    }
+
+    match number.parse::<f64>() {
+        Ok(float) if float.is_finite() => Some(format!("{sign}{float}")),
+        _ => None,
+    }
 }
 
 fn check_depth(depth: usize, line: usize) -> Result<(), String> {
@@ -206,6 +228,7 @@ fn check_depth(depth: usize, line: usize) -> Result<(), String> {
     Ok(())
 }
 
+/// Builds values from the events of the parser.
 struct YamlReader<'t, F> {
     parser: Parser<'t, StrInput<'t>>,
     dialect: Dialect,
@@ -213,6 +236,7 @@ struct YamlReader<'t, F> {
     anchors: BTreeMap<usize, Yaml>,
     /// Size of the values that aliases have repeated so far.
     repeated_bytes: usize,
+    /// Replaces the references to variables in a scalar.
     expand: F,
 }
 
@@ -226,28 +250,25 @@ impl<'t, F: FnMut(&str) -> Result<String, String>> YamlReader<'t, F> {
         }
     }
 
+    /// Reads the value that begins with `event`, and remembers it if it has an anchor.
     fn value(&mut self, event: Event<'t>, line: usize, depth: usize) -> Result<Yaml, String> {
         check_depth(depth, line)?;
+
         let (anchor, tag, value) = match event {
             Event::Alias(anchor) => {
-                let value = self.anchors.get(&anchor).cloned();
-                let value = value.ok_or_else(|| format!("line {line}: a value contains itself"))?;
+                // An anchor is recorded only once its value is complete.
+                let Some(value) = self.anchors.get(&anchor).cloned() else {
+                    return Err(format!("line {line}: a value contains itself"));
+                };
                 self.count_repeated(&value, line, depth)?;
                 return Ok(value);
             }
             Event::Scalar(text, style, anchor, tag) => {
                 let is_plain = style == ScalarStyle::Plain
                     && tag.as_ref().is_none_or(|tag| tag.suffix != "str");
-                let is_null = is_plain && matches!(&*text, "" | "~" | "null" | "Null" | "NULL");
-                let typed =
-                    typed_text(&text).filter(|_| is_plain && self.dialect == Dialect::Compose);
-                let expanded = (self.expand)(typed.as_deref().unwrap_or(&text))
-                    .map_err(|error| format!("line {line}: {error}"));
-                let value = match expanded? {
-                    _ if is_null => Yaml::Null,
-                    text if is_plain => Yaml::Scalar(text),
-                    text => Yaml::Quoted(text),
-                };
+                let value = self
+                    .scalar(&text, is_plain)
+                    .map_err(|error| format!("line {line}: {error}"))?;
                 (anchor, tag, value)
             }
             Event::SequenceStart(anchor, tag) => (anchor, tag, self.list(depth)?),
@@ -260,17 +281,38 @@ impl<'t, F: FnMut(&str) -> Result<String, String>> YamlReader<'t, F> {
             | Event::SequenceEnd
             | Event::MappingEnd => return Err(format!("line {line}: expected a value")),
         };
-        let tag = tag.filter(|_| self.dialect == Dialect::Compose);
-        let value = match tag.as_ref().map(|tag| tag.suffix.as_str()) {
-            Some("override") => Yaml::Override(Rc::new(value)),
-            Some("reset") => Yaml::Override(Rc::new(Yaml::Null)),
-            Some(_) | None => value,
+
+        let value = match (self.dialect, tag.as_ref().map(|tag| tag.suffix.as_str())) {
+            (Dialect::Compose, Some("override")) => Yaml::Override(Rc::new(value)),
+            (Dialect::Compose, Some("reset")) => Yaml::Override(Rc::new(Yaml::Null)),
+            _ => value,
         };
+
         // The parser reports 0 for a value without an anchor.
         if anchor > 0 {
             self.anchors.insert(anchor, value.clone());
         }
+
         Ok(value)
+    }
+
+    /// Reads a scalar, and expands its variables. A plain scalar has no quotes and no `!!str` tag.
+    fn scalar(&mut self, text: &str, is_plain: bool) -> Result<Yaml, String> {
+        if !is_plain {
+            return Ok(Yaml::Quoted((self.expand)(text)?));
+        }
+
+        let typed = match self.dialect {
+            Dialect::Compose => typed_text(text),
+            Dialect::Plain => None,
+        };
+        let expanded = (self.expand)(typed.as_deref().unwrap_or(text))?;
+
+        // The original text decides, so that an empty variable does not turn into null.
+        match text {
+            "" | "~" | "null" | "Null" | "NULL" => Ok(Yaml::Null),
+            _ => Ok(Yaml::Scalar(expanded)),
+        }
     }
 
     /// Checks the value of an alias against the limits of depth and size.
@@ -280,17 +322,24 @@ impl<'t, F: FnMut(&str) -> Result<String, String>> YamlReader<'t, F> {
         if self.repeated_bytes > MAX_REPEATED_BYTES {
             return Err(format!("line {line}: aliases repeat too many values"));
         }
+
         match value {
-            Yaml::Null | Yaml::Scalar(_) | Yaml::Quoted(_) => Ok(()),
-            Yaml::Override(value) => self.count_repeated(value, line, depth + 1),
+            Yaml::Null | Yaml::Scalar(_) | Yaml::Quoted(_) => {}
+            Yaml::Override(value) => self.count_repeated(value, line, depth + 1)?,
             Yaml::List(items) => {
-                items.iter().try_for_each(|item| self.count_repeated(item, line, depth + 1))
+                for item in items.iter() {
+                    self.count_repeated(item, line, depth + 1)?;
+                }
             }
-            Yaml::Map(pairs) => pairs.iter().try_for_each(|(key, item)| {
-                self.repeated_bytes += key.len();
-                self.count_repeated(item, line, depth + 1)
-            }),
+            Yaml::Map(pairs) => {
+                for (key, item) in pairs.iter() {
+                    self.repeated_bytes += key.len();
+                    self.count_repeated(item, line, depth + 1)?;
+                }
+            }
         }
+
+        Ok(())
     }
 
     fn list(&mut self, depth: usize) -> Result<Yaml, String> {
@@ -316,8 +365,10 @@ impl<'t, F: FnMut(&str) -> Result<String, String>> YamlReader<'t, F> {
             let Event::Scalar(key, ..) = event else {
                 return Err(format!("line {line}: a key has to be text"));
             };
+
             let (event, line) = self.next_event()?;
             let value = self.value(event, line, depth + 1)?;
+
             if key == "<<" {
                 merge_sources.extend_from_slice(value.items());
             } else if pairs.iter().any(|(name, _)| *name == key) {
@@ -326,11 +377,13 @@ impl<'t, F: FnMut(&str) -> Result<String, String>> YamlReader<'t, F> {
                 pairs.push((key.into_owned(), value));
             }
         }
+
         for (key, value) in merge_sources.iter().flat_map(Yaml::pairs) {
             if !pairs.iter().any(|(name, _)| name == key) {
                 pairs.push((key.clone(), value.clone()));
             }
         }
+
         Ok(Yaml::Map(pairs.into()))
     }
 }

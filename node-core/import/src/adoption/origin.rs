@@ -1,4 +1,7 @@
 //! Files from which Compose has created a container, as its labels name them.
+//!
+//! To adopt a running stack, Covey has to read the same files with the same options as Compose did.
+//! Compose records most of them in the labels `com.docker.compose.project.*`.
 
 use std::{
     collections::BTreeMap,
@@ -14,8 +17,11 @@ use crate::source::ImportOptions;
 pub struct ComposeOrigin {
     /// First compose file.
     pub file: PathBuf,
+    /// Further compose files, in the order in which they apply.
     overrides: Vec<PathBuf>,
+    /// Project folder, against which relative paths are resolved.
     folder: PathBuf,
+    /// Files with variables, other than the default `.env`.
     env_files: Vec<PathBuf>,
 }
 
@@ -23,16 +29,17 @@ impl ComposeOrigin {
     /// Reads the labels of a container; `None` before Compose 1.25, and for a file from a pipe.
     #[must_use]
     pub fn of(labels: &BTreeMap<String, String>) -> Option<Self> {
-        let label = |name: &str| labels.get(&format!("com.docker.compose.project.{name}"));
-        let folder = PathBuf::from(label("working_dir")?);
-        let paths = |name: &str| {
-            let list = label(name).into_iter().flat_map(|list| list.split(','));
-            list.filter(|path| !["", "-"].contains(path)).map(|path| absolute(&folder, path))
-        };
+        let folder = PathBuf::from(project_label(labels, "working_dir")?);
 
-        let env_files = paths("environment_file").filter(|it| *it != folder.join(".env")).collect();
-        let file = paths("config_files").next()?;
-        let overrides = paths("config_files").skip(1).collect();
+        let mut compose_files =
+            split_paths(project_label(labels, "config_files")?, &folder).into_iter();
+        let file = compose_files.next()?;
+        let overrides = compose_files.collect();
+
+        let env_list = project_label(labels, "environment_file").unwrap_or_default();
+        let mut env_files = split_paths(env_list, &folder);
+        env_files.retain(|path| *path != folder.join(".env"));
+
         Some(Self { file, overrides, folder, env_files })
     }
 
@@ -42,15 +49,24 @@ impl ComposeOrigin {
         options.env_files.clone_from(&self.env_files);
         options.folder = Some(self.folder.clone());
 
-        // No label names the user for whom `~` stood. A wrong guess shows as a different mount.
         let folder = self.folder.display().to_string();
-        let mounts = containers.iter().flat_map(|container| &container.mounts);
-        let paths = mounts.map(|mount| &mount.source).filter(|path| !path.starts_with(&folder));
-        if let Some(home) = paths.chain([&folder]).find_map(|path| home_of(path)) {
+        if let Some(home) = guess_home(&folder, containers) {
             options.environment.entry("HOME".to_owned()).or_insert(home);
         }
         options.environment.entry("PWD".to_owned()).or_insert(folder);
     }
+}
+
+fn project_label<'a>(labels: &'a BTreeMap<String, String>, name: &str) -> Option<&'a str> {
+    labels.get(&format!("com.docker.compose.project.{name}")).map(String::as_str)
+}
+
+/// Resolves the comma-separated paths of a label. Leaves out `-`, which stands for a pipe.
+fn split_paths(list: &str, folder: &Path) -> Vec<PathBuf> {
+    list.split(',')
+        .filter(|path| !matches!(*path, "" | "-"))
+        .map(|path| absolute(folder, path))
+        .collect()
 }
 
 /// Resolves the path in a label. Compose 1 records it as typed, such as `wiki/compose.yaml` for a
@@ -63,6 +79,23 @@ fn absolute(folder: &Path, path: &str) -> PathBuf {
     }
 }
 
+/// Guesses the folder for which `~` stood, because no label names the user who ran Compose.
+///
+/// Mounts from outside the project `folder` are tried first, and then that folder itself. A wrong
+/// guess shows up later, as a mount that differs.
+fn guess_home(folder: &str, containers: &[ComposeContainer]) -> Option<String> {
+    for mount in containers.iter().flat_map(|container| &container.mounts) {
+        if !mount.source.starts_with(folder)
+            && let Some(home) = home_of(&mount.source)
+        {
+            return Some(home);
+        }
+    }
+
+    home_of(folder)
+}
+
+/// Returns the home folder that contains `path`, judging by the usual locations.
 fn home_of(path: &str) -> Option<String> {
     let mut parts = path.strip_prefix('/')?.split('/');
     match parts.next()? {

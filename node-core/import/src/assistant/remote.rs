@@ -1,4 +1,7 @@
-//! Remote MCP servers in the configuration of an assistant. The value of a header becomes a secret.
+//! Remote MCP servers in the configuration of an assistant.
+//!
+//! Such a server becomes an endpoint, an agent that only forwards requests to a URL. Its entry may
+//! have a single header, which is taken to hold an API key. The key becomes a secret.
 
 use std::collections::BTreeMap;
 
@@ -21,16 +24,27 @@ use crate::{
 /// Variable of the secret with the key, in the scope of its agent.
 const KEY_VARIABLE: &str = "KEY";
 
-/// Returns the reason why a remote server becomes no agent.
+/// API key of a server, as the configuration states it.
+#[derive(Clone, Copy)]
+struct ConfiguredKey<'a> {
+    /// Header that carries the key; `None` for a bearer token.
+    header: Option<&'a str>,
+    /// The key itself, a reference to a variable, or an `${input:…}` placeholder.
+    text: &'a str,
+}
+
+/// Returns the reason why a remote server cannot be imported; `None` if it can.
 pub(super) fn omission(server: &ConfiguredServer) -> Option<&'static str> {
-    let is_partial_input = |value: &str| value.contains(INPUT_PREFIX) && !is_input(value);
+    let has_partial_input =
+        key_of(server).is_some_and(|key| key.text.contains(INPUT_PREFIX) && !is_input(key.text));
+
     if server.others.get("type").is_some_and(|kind| kind == "sse") {
         Some("it uses HTTP with SSE, which Covey does not speak; keep its entry")
     } else if server.url.as_ref().is_some_and(|url| url.contains(['?', '@', '#', '$'])) {
         Some("its address may contain a key, which every member could read; keep its entry")
     } else if server.headers.len() > 1 {
         Some("it needs several headers, and Covey sends only that of a key; keep its entry")
-    } else if key_of(server).is_some_and(|(_, value)| is_partial_input(value)) {
+    } else if has_partial_input {
         Some("state `${input:…}` as the whole value of the header, or after `Bearer`")
     } else {
         None
@@ -50,36 +64,50 @@ pub(super) fn agent(
     let secret = SecretName::new(&format!("{name}/{KEY_VARIABLE}"))
         .map_err(|error| format!("{service}: {error}"))?;
     let key = key_of(server);
+
     let mut spec = AgentSpec::new(name, Runtime::Endpoint { port: 0, url: Some(url.to_owned()) });
-    let header = key.and_then(|(header, _)| header).map(str::to_owned);
+    let header = key.and_then(|key| key.header).map(str::to_owned);
     spec.mcp = Some(McpOptions { header, approve: Vec::new() });
-    spec.secrets.extend(key.map(|_| secret.clone()));
+    if key.is_some() {
+        spec.secrets.push(secret.clone());
+    }
+    // A server on loopback can be reached only from this computer.
     if ["://localhost", "://127.", "://[::1]"].iter().any(|host| url.contains(host)) {
         spec.placement.strategy = PlacementStrategy::Pinned;
     }
     let mut agent = ImportedAgent::new(service.to_owned(), spec);
-    let text = key.map(|(_, value)| value).filter(|value| !is_input(value));
-    let text = expand(text.unwrap_or_default(), variables)
-        .map_err(|error| format!("{service}: {error}"))?;
+
+    let stated_text = match key {
+        Some(key) if !is_input(key.text) => key.text,
+        _ => "",
+    };
+    let text = expand(stated_text, variables).map_err(|error| format!("{service}: {error}"))?;
     let origins = VariableOrigins { references: variables, sources: BTreeMap::new(), plain: &[] };
     let origin = origins.source(KEY_VARIABLE, &text);
+
     if let Ok(value) = SecretValue::new(text) {
         agent.secrets.push(ImportedSecret { name: secret, value });
         let name = KEY_VARIABLE.to_owned();
         agent.access.push(ImportAccess::Variable { name, source: origin, is_secret: true });
     } else if key.is_some() {
+        // The server needs a key whose value the file does not give, so a person has to set it.
         let note = format!("`covey secret set {secret}`");
         let need = ImportNeed::Secret { name: secret };
         notes.add_need(ImportNoteKind::ToDo, Some(service), note, need);
     }
+
     access::derive(&mut agent, &origins, notes)?;
     Ok(agent)
 }
 
-/// Returns the header of the key, which is `None` for a bearer token, and the text of the key.
-fn key_of(server: &ConfiguredServer) -> Option<(Option<&str>, &str)> {
+/// Returns the key in the header of a server; `None` if the server has no header.
+fn key_of(server: &ConfiguredServer) -> Option<ConfiguredKey<'_>> {
     let (header, value) = server.headers.first_key_value()?;
-    let token =
-        value.strip_prefix("Bearer ").filter(|_| header.eq_ignore_ascii_case("authorization"));
-    Some(token.map_or((Some(header.as_str()), value.as_str()), |token| (None, token)))
+    if header.eq_ignore_ascii_case("authorization")
+        && let Some(token) = value.strip_prefix("Bearer ")
+    {
+        return Some(ConfiguredKey { header: None, text: token });
+    }
+
+    Some(ConfiguredKey { header: Some(header.as_str()), text: value.as_str() })
 }

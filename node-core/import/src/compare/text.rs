@@ -1,4 +1,9 @@
 //! Comparison of a stack with its compose text: its origin, and changes made outside the text.
+//!
+//! The cluster stores the compose text of a stack beside its specification. The two drift apart
+//! when a user changes a field or a secret directly; this is called an *outside change*. An edit of
+//! the text keeps such changes. A text from another file or computer needs the user's consent
+//! before it replaces the stored one.
 
 use std::collections::BTreeSet;
 
@@ -6,7 +11,7 @@ use covey_types::agent::{
     AgentSpec, Runtime,
     difference::{self, FieldChange},
 };
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::{ClusterContents, ImportAction, ImportStep, change};
 use crate::{
@@ -45,12 +50,14 @@ impl ClusterContents {
         changes.retain(|change| !CHOSEN_FIELDS.iter().any(|field| change.field.starts_with(field)));
 
         for secret in &stated.secrets {
-            let stored = self.secrets.get(&secret.name).and_then(Option::as_ref);
-            if stored.is_some_and(|value| *value != secret.value) {
+            if let Some(Some(stored)) = self.secrets.get(&secret.name)
+                && *stored != secret.value
+            {
                 let field = format!("secret {}", secret.name);
                 changes.push(change(&field, Some("value of the text"), Some("another value")));
             }
         }
+
         changes
     }
 
@@ -58,20 +65,33 @@ impl ClusterContents {
     /// the same field, the edit wins, and the comparison lists that field.
     pub fn keep_outside_changes(&self, edited: &mut ImportedAgent) {
         let name = &edited.spec.name;
-        let stated = self.texts.get(name).and_then(StackSources::stack);
-        let (Some(stated), Some(present)) = (stated, self.agent(name)) else { return };
+        let Some(stated) = self.texts.get(name).and_then(StackSources::stack) else { return };
+        let Some(present) = self.agent(name) else { return };
 
-        for secret in edited.secrets.iter_mut().filter(|secret| stated.secrets.contains(secret)) {
-            if let Some(Some(value)) = self.secrets.get(&secret.name) {
+        // A secret that the edit has not touched keeps the value that the cluster has.
+        for secret in &mut edited.secrets {
+            if stated.secrets.contains(secret)
+                && let Some(Some(value)) = self.secrets.get(&secret.name)
+            {
                 secret.value = value.clone();
             }
         }
-        edited.on.take_if(|on| Some(&*on) == stated.on.as_ref());
-        edited.is_stopped &= !stated.is_stopped;
 
-        let specs = [&self.complete(&stated.spec), &present.spec, &self.complete(&edited.spec)];
-        let [base, outside, edit] = specs.map(|spec| serde_json::to_value(spec).ok());
+        // Likewise for these two settings, for which `None` and `false` mean "leave it as it is".
+        if edited.on == stated.on {
+            edited.on = None;
+        }
+        if stated.is_stopped {
+            edited.is_stopped = false;
+        }
+
+        // The specification gets a three-way merge, with the stored text as the common ancestor.
+        let base = serde_json::to_value(self.complete(&stated.spec)).ok();
+        let outside = serde_json::to_value(&present.spec).ok();
+        let edit = serde_json::to_value(self.complete(&edited.spec)).ok();
         let merged = merge(base.as_ref(), outside.as_ref(), edit.as_ref()).unwrap_or_default();
+
+        // If the merge is not a valid specification, the edited one applies unchanged.
         if let Ok(mut spec) = serde_json::from_value::<AgentSpec>(merged)
             && spec.check().is_ok()
         {
@@ -84,12 +104,15 @@ impl ClusterContents {
     /// explain. Makes the step a replacement if the text has another origin.
     pub(super) fn compare_text(&self, agent: &ImportedAgent, step: &mut ImportStep) {
         let Some(old) = self.agent(&agent.spec.name).map(|old| &old.spec) else { return };
+
         if let Some(sources) = &agent.sources {
             let stored = self.texts.get(&old.name);
             step.diffs =
                 stored.unwrap_or(&StackSources::default()).diff(sources, &[old, &agent.spec]);
             step.changes.retain(|change| change.field != difference::TEXT_FIELD);
 
+            // The diff already shows most changes. Keep those that a reader of the diff would miss:
+            // dropped volumes, and outside changes that are overwritten.
             if stored.is_some() && !step.diffs.is_empty() {
                 let outside = self.outside_changes(old);
                 step.changes.retain(|FieldChange { field, .. }| {
@@ -101,6 +124,7 @@ impl ClusterContents {
         if step.action == ImportAction::Keep && !step.diffs.is_empty() {
             step.action = ImportAction::Change;
         }
+
         step.question = self.question(old, &agent.spec, step);
         if step.question.is_some() {
             step.action = ImportAction::Replace;
@@ -109,9 +133,9 @@ impl ClusterContents {
 
     /// Returns the reason why a person must confirm that `new` replaces the stack `old`.
     fn question(&self, old: &AgentSpec, new: &AgentSpec, step: &ImportStep) -> Option<String> {
-        let (name, present) = (&old.name, old.document()?);
-        let is_edit = new.document().is_some_and(|document| !document.parts.is_empty());
-        if is_edit || step.action == ImportAction::Keep {
+        let name = &old.name;
+        let present = old.document()?;
+        if is_edit(new) || step.action == ImportAction::Keep {
             return None;
         }
 
@@ -124,15 +148,20 @@ impl ClusterContents {
         if new.document().is_none_or(|document| document.file != present.file) {
             return Some(format!("the stack {name} comes from another file, {file}"));
         }
-        (present.is_edited && !step.diffs.is_empty())
-            .then(|| format!("the stack {name} has edits that were not saved to {file}"))
+        if present.is_edited && !step.diffs.is_empty() {
+            return Some(format!("the stack {name} has edits that were not saved to {file}"));
+        }
+
+        None
     }
 
-    /// Returns the sentences on all that prevents the texts of `plan` from being stored.
+    /// Returns the reasons why the texts of `plan` cannot be stored, as sentences.
     pub(super) fn text_obstacles(&self, plan: &ImportPlan) -> Vec<String> {
         let mut obstacles = Vec::new();
         for agent in &plan.agents {
-            let (name, Some(sources)) = (&agent.spec.name, &agent.sources) else { continue };
+            let name = &agent.spec.name;
+            let Some(sources) = &agent.sources else { continue };
+
             if sources.encode().len() > StackSources::MAX_LEN {
                 let limit = StackSources::MAX_LEN >> 10;
                 obstacles.push(format!(
@@ -142,8 +171,11 @@ impl ClusterContents {
             }
 
             // An edit removes a variable on purpose; a shell or a folder may lack it by accident.
-            let is_edit = agent.spec.document().is_some_and(|document| !document.parts.is_empty());
-            let Some(stored) = self.texts.get(name).filter(|_| !is_edit) else { continue };
+            if is_edit(&agent.spec) {
+                continue;
+            }
+
+            let Some(stored) = self.texts.get(name) else { continue };
             for variable in plan.unset_variables() {
                 if stored.values().get(variable).is_some_and(|value| !value.is_empty()) {
                     obstacles.push(format!(
@@ -153,6 +185,7 @@ impl ClusterContents {
                 }
             }
         }
+
         obstacles
     }
 }
@@ -160,13 +193,15 @@ impl ClusterContents {
 impl ImportPlan {
     /// Omits the mounts, access and notes that the `stored` stack has already, for display.
     pub fn omit_known(&mut self, stored: &AgentSpec, text: &StackSources) {
-        let known = plan_file(&text.file, &text.options(DiskAccess::None));
-        let (Ok(known), Runtime::Project(project)) = (known, &stored.runtime) else { return };
+        let Ok(known) = plan_file(&text.file, &text.options(DiskAccess::None)) else { return };
+        let Runtime::Project(project) = &stored.runtime else { return };
+
         self.notes.0.retain(|note| note.need.is_some() || !known.notes.0.contains(note));
 
-        let is_stack = |agent: &ImportedAgent| agent.spec.name == stored.name;
-        let new = self.agents.iter_mut().find(|agent| is_stack(agent));
-        let Some((new, old)) = new.zip(known.agents.into_iter().find(is_stack)) else { return };
+        let new = self.agents.iter_mut().find(|agent| agent.spec.name == stored.name);
+        let old = known.agents.iter().find(|agent| agent.spec.name == stored.name);
+        let (Some(new), Some(old)) = (new, old) else { return };
+
         new.access.retain(|access| !old.access.contains(access));
         new.taken_over.retain(|key| !old.taken_over.contains(key));
         new.mounts.retain(|mount| {
@@ -187,20 +222,31 @@ impl ImportPlan {
     }
 }
 
+/// Whether a planned stack is an edit of the stored text. Only then does it name the stored parts.
+fn is_edit(spec: &AgentSpec) -> bool {
+    spec.document().is_some_and(|document| !document.parts.is_empty())
+}
+
 /// Merges two descendants of `base`; `None` is an absent field. `edit` wins a conflict.
 fn merge(base: Option<&Value>, outside: Option<&Value>, edit: Option<&Value>) -> Option<Value> {
     if edit == base {
         return outside.cloned();
     }
-    let [Some(base), Some(outside), Some(edited)] =
-        [base, outside, edit].map(|value| value?.as_object())
+
+    // Only objects can be merged field by field.
+    let (Some(Value::Object(base)), Some(Value::Object(outside)), Some(Value::Object(edited))) =
+        (base, outside, edit)
     else {
         return edit.cloned();
     };
 
     let keys: BTreeSet<&String> = outside.keys().chain(edited.keys()).collect();
-    let fields = keys.into_iter().filter_map(|key| {
-        Some((key.clone(), merge(base.get(key), outside.get(key), edited.get(key))?))
-    });
-    Some(fields.collect())
+    let mut merged = Map::new();
+    for key in keys {
+        if let Some(value) = merge(base.get(key), outside.get(key), edited.get(key)) {
+            merged.insert(key.clone(), value);
+        }
+    }
+
+    Some(Value::Object(merged))
 }

@@ -1,4 +1,8 @@
 //! Entries of `configs` and `secrets` as files in a container.
+//!
+//! A service refers to a definition at the top of the compose file. If the definition names a file
+//! on the computer, that file is mounted read-only. Otherwise its contents are stored as a secret
+//! of the cluster.
 
 use covey_types::{
     agent::{InlineFile, ProjectService},
@@ -17,11 +21,13 @@ const DEFAULT_MODE: u32 = 0o444;
 /// Entry of the `configs` or `secrets` of a service.
 #[derive(Debug)]
 pub(super) struct FileEntry<'e> {
+    /// `"configs"` or `"secrets"`.
     section: &'static str,
     /// Key in the top-level section.
     pub(super) source: &'e str,
     /// Absolute path in the container.
     pub(super) path: String,
+    /// The entry as the service states it: a name, or a mapping.
     fields: &'e Yaml,
 }
 
@@ -30,18 +36,26 @@ impl<'e> FileEntry<'e> {
     pub(super) fn read(section: &'static str, fields: &'e Yaml) -> Result<Self, String> {
         let source = text(fields.get("source").unwrap_or(fields))?;
         let target = fields.text_of("target").unwrap_or(source);
+
         let folder = if section == "secrets" { "/run/secrets" } else { "" };
         let path =
             if target.starts_with('/') { target.to_owned() } else { format!("{folder}/{target}") };
+
         Ok(Self { section, source, path, fields })
     }
 
+    /// Reads the numeric field `key`, if the entry has it.
     fn number(&self, key: &str) -> Result<Option<u32>, String> {
         let Some(value) = self.fields.get(key) else { return Ok(None) };
+
         // The reader of YAML has converted an octal number without quotes already.
         let radix = if key == "mode" && matches!(value, Yaml::Quoted(_)) { 8 } else { 10 };
-        let number = u32::from_str_radix(text(value)?.trim_start_matches("0o"), radix);
-        number.map(Some).map_err(|_| self.error(&format!("`{key}` must be a number")))
+        let digits = text(value)?.trim_start_matches("0o");
+
+        match u32::from_str_radix(digits, radix) {
+            Ok(number) => Ok(Some(number)),
+            Err(_) => Err(self.error(&format!("`{key}` must be a number"))),
+        }
     }
 
     fn error(&self, reason: &str) -> String {
@@ -59,8 +73,12 @@ impl ServiceReader<'_> {
         service: &mut ProjectService,
         entry: &FileEntry<'_>,
     ) -> Result<(), String> {
-        let definition = self.root.get(entry.section).and_then(|entries| entries.get(entry.source));
-        let definition = definition.unwrap_or(&Yaml::Null);
+        let definition = self
+            .root
+            .get(entry.section)
+            .and_then(|entries| entries.get(entry.source))
+            .unwrap_or(&Yaml::Null);
+
         if let Some(file) = definition.text_of("file") {
             let path = self.resolve(file)?;
             if self.source.files.is_missing(&path) {
@@ -73,6 +91,7 @@ impl ServiceReader<'_> {
 
         let contents = match (definition.text_of("content"), definition.text_of("environment")) {
             (Some(contents), _) => contents.to_owned(),
+            // The reference `${NAME?message}` fails if the variable is not set.
             (None, Some(variable)) => self.variables.expand(&format!("${{{variable}?set it}}"))?,
             (None, None) => return Err(entry.error("it needs `file`, `content` or `environment`")),
         };
@@ -82,13 +101,15 @@ impl ServiceReader<'_> {
 
         let mut secret = None;
         if !contents.is_empty() {
-            let value = SecretValue::new(contents);
-            let value = value.map_err(|error| entry.error(&format!("{error}; use `file`")))?;
-            let name = SecretName::new(&format!("{scope}/_FILE_{}", service.files.len() + 1));
-            let name = name.map_err(|error| entry.error(&error.to_string()))?;
-            service.secrets.push(name.clone());
-            secret = Some(name.clone());
-            self.parts.secrets.push(ImportedSecret { name, value });
+            let value = SecretValue::new(contents)
+                .map_err(|error| entry.error(&format!("{error}; use `file`")))?;
+            let file_number = service.files.len() + 1;
+            let secret_name = SecretName::new(&format!("{scope}/_FILE_{file_number}"))
+                .map_err(|error| entry.error(&error.to_string()))?;
+
+            service.secrets.push(secret_name.clone());
+            secret = Some(secret_name.clone());
+            self.parts.secrets.push(ImportedSecret { name: secret_name, value });
         }
 
         service.files.push(InlineFile {

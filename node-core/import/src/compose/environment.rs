@@ -1,6 +1,10 @@
 //! Environment variables, secrets and configuration files of services.
+//!
+//! Every member of the cluster can read a specification. Variables that look like credentials, or
+//! whose values come from outside the compose file, therefore become secrets. The names of these
+//! secrets begin with the *scope* `agent/service`.
 
-use std::collections::BTreeMap;
+use std::{collections::BTreeMap, path::Path};
 
 use covey_types::{Name, agent::ProjectService, secret::SecretName};
 
@@ -29,6 +33,7 @@ impl ServiceReader<'_> {
         value: &Yaml,
     ) -> Result<(), String> {
         let sources = self.read_variables(name, &mut service.env, value)?;
+
         let own_name = Name::new(name).or_else(|_| agent_name(None, name))?;
         let scope = format!("{}/{own_name}", self.agent);
         for entry in value.items_of("secrets") {
@@ -37,12 +42,15 @@ impl ServiceReader<'_> {
         for entry in value.items_of("configs") {
             self.add_file(name, &scope, service, &FileEntry::read("configs", entry)?)?;
         }
+
+        // Move the sensitive variables out of the specification.
         let plain = &self.source.options.plain;
         let origins = VariableOrigins { references: self.variables, sources, plain };
         let (variables, secrets) = access::conceal(&scope, &mut service.env, &origins);
         service.secrets.extend(secrets.iter().map(|secret| secret.name.clone()));
         self.parts.variables.extend(variables);
         self.parts.secrets.extend(secrets);
+
         Ok(())
     }
 
@@ -57,33 +65,20 @@ impl ServiceReader<'_> {
         let mut sources = BTreeMap::new();
         for file in value.items_of("env_file") {
             let path = self.resolve(text(file.get("path").unwrap_or(file))?)?;
-            let is_required = file.get("required").is_none_or(is_true);
-            let is_raw = file.text_of("format") == Some("raw");
-            let kind = if is_raw { FileRole::Secret } else { FileRole::Variables };
-            let text = if is_required {
-                self.source.files.read(&path, kind)?
-            } else {
-                self.source.files.read_if_present(&path, kind)?.unwrap_or_default()
-            };
-            let pairs = if is_raw {
-                let lines = text.lines().map(str::trim_start).filter(|line| !line.starts_with('#'));
-                let pairs = lines.filter_map(|line| line.split_once('='));
-                pairs.map(|(name, value)| (name.to_owned(), value.to_owned())).collect()
-            } else {
-                let pairs = self.variables.read_file(&text, env);
-                pairs.map_err(|error| format!("{}: {error}", path.display()))?
-            };
-            for (variable, value) in pairs {
+            for (variable, value) in self.read_env_file(&path, file, env)? {
                 sources.insert(variable.clone(), path.display().to_string());
                 env.insert(variable, value);
             }
         }
+
         let stated = normalize("environment", value.get("environment").unwrap_or(&Yaml::Null));
         if !matches!(stated, Yaml::Null | Yaml::Map(_)) {
             return Err("environment: expected a mapping, or a list of `NAME=value`".to_owned());
         }
+
         for (variable, value) in stated.pairs() {
             sources.remove(variable);
+
             // An entry without a value takes the value from the importing environment.
             if let Some(text) = value.text() {
                 env.insert(variable.clone(), text.to_owned());
@@ -97,11 +92,41 @@ impl ServiceReader<'_> {
                 self.notes.add_need(ImportNoteKind::NotTakenOver, Some(name), note, need);
             }
         }
+
         Ok(sources)
     }
 
-    /// Reads an entry of `secrets`, which becomes a file. An external secret has no content here: if
-    /// only variables such as `X_FILE` name its path, a secret `X` of the cluster replaces each.
+    /// Returns the variables of the file at `path`, which is an `entry` of `env_file`. The file may
+    /// refer to the variables of `earlier` files.
+    fn read_env_file(
+        &mut self,
+        path: &Path,
+        entry: &Yaml,
+        earlier: &BTreeMap<String, String>,
+    ) -> Result<Vec<(String, String)>, String> {
+        let is_required = entry.get("required").is_none_or(is_true);
+        let is_raw = entry.text_of("format") == Some("raw");
+
+        let role = if is_raw { FileRole::Secret } else { FileRole::Variables };
+        let contents = if is_required {
+            self.source.files.read(path, role)?
+        } else {
+            self.source.files.read_if_present(path, role)?.unwrap_or_default()
+        };
+
+        if is_raw {
+            return Ok(raw_variables(&contents));
+        }
+        self.variables
+            .read_file(&contents, earlier)
+            .map_err(|error| format!("{}: {error}", path.display()))
+    }
+
+    /// Reads an entry of `secrets`, which normally becomes a file.
+    ///
+    /// The contents of an external secret are unknown here. If the service finds its file only
+    /// through variables such as `X_FILE`, each of them is replaced by a cluster secret `X`, which
+    /// the user has to set.
     fn secret(
         &mut self,
         name: &str,
@@ -110,25 +135,17 @@ impl ServiceReader<'_> {
         entry: &Yaml,
     ) -> Result<(), String> {
         let entry = FileEntry::read("secrets", entry)?;
-        let (source, path) = (entry.source, entry.path.clone());
-        let is_reference = |variable: &str, value: &str| {
-            let stem = variable.strip_suffix(FILE_SUFFIX);
-            value == path && stem.is_some_and(|stem| !stem.ends_with('_'))
-        };
-        let others = service.env.iter().filter(|(variable, value)| !is_reference(variable, value));
-        let words = service.entrypoint.iter().chain(&service.command).chain(&service.health.test);
-        let mut texts = others.map(|(_, value)| value).chain(words);
-        let is_read = texts.any(|text| text.contains(&path));
-        let definition = self.root.get("secrets").and_then(|secrets| secrets.get(source));
+        let definition = self.root.get("secrets").and_then(|secrets| secrets.get(entry.source));
         let is_external = definition.and_then(|secret| secret.get("external")).is_some_and(is_true);
-        if !is_external || is_read || !service.env.values().any(|value| *value == path) {
+        if !is_external || !is_named_only_by_file_variables(service, &entry.path) {
             return self.add_file(name, scope, service, &entry);
         }
 
-        for (replaced, _) in service.env.extract_if(.., |_, value| *value == path) {
+        for (replaced, _) in service.env.extract_if(.., |_, value| *value == entry.path) {
             let variable = replaced.strip_suffix(FILE_SUFFIX).unwrap_or(&replaced).to_owned();
-            let secret = SecretName::new(&format!("{scope}/{variable}"));
-            let secret = secret.map_err(|error| format!("{variable}: {error}"))?;
+            let secret = SecretName::new(&format!("{scope}/{variable}"))
+                .map_err(|error| format!("{variable}: {error}"))?;
+
             self.note_changed(
                 name,
                 &format!("secrets: the variable {variable} replaces {replaced}"),
@@ -136,8 +153,44 @@ impl ServiceReader<'_> {
             let note = format!("`covey secret set {secret}`");
             let need = ImportNeed::Secret { name: secret.clone() };
             self.notes.add_need(ImportNoteKind::ToDo, Some(name), note, need);
+
             service.secrets.push(secret);
         }
+
         Ok(())
     }
+}
+
+/// Parses an environment file of the format `raw`, in which quotes and `$` have no meaning.
+fn raw_variables(contents: &str) -> Vec<(String, String)> {
+    contents
+        .lines()
+        .map(str::trim_start)
+        .filter(|line| !line.starts_with('#'))
+        .filter_map(|line| line.split_once('='))
+        .map(|(name, value)| (name.to_owned(), value.to_owned()))
+        .collect()
+}
+
+/// Whether a variable such as `X_FILE` has the value `path`, and no other variable or command of
+/// the service mentions that path.
+fn is_named_only_by_file_variables(service: &ProjectService, path: &str) -> bool {
+    let mut is_named = false;
+    for (variable, value) in &service.env {
+        let is_file_variable =
+            variable.strip_suffix(FILE_SUFFIX).is_some_and(|stem| !stem.ends_with('_'));
+        if is_file_variable && value == path {
+            is_named = true;
+        } else if value.contains(path) {
+            return false;
+        }
+    }
+
+    let is_in_command = service
+        .entrypoint
+        .iter()
+        .chain(&service.command)
+        .chain(&service.health.test)
+        .any(|word| word.contains(path));
+    is_named && !is_in_command
 }

@@ -1,4 +1,8 @@
 //! Loads a compose file with its override files, `include` and `extends` into one document.
+//!
+//! Each file is a *layer* that is merged over the earlier ones. A file in another folder has paths
+//! that are relative to that folder, so they are *rebased*, that is, made absolute, before the
+//! merge. The readers of services then need not know which file a value came from.
 
 use std::path::{Path, PathBuf};
 
@@ -20,7 +24,7 @@ const OVERRIDE_FILES: [&str; 4] = [
     "docker-compose.override.yml",
     "docker-compose.override.yaml",
 ];
-/// Maximum length of a chain of `include` and `extends`; a longer one is a circle.
+/// Maximum length of a chain of `include` and `extends`; a longer chain is taken for a cycle.
 const MAX_DEPTH: usize = 16;
 /// Maximum number of files that are read: includes of includes multiply.
 const MAX_FILES: usize = 256;
@@ -39,45 +43,54 @@ pub(super) fn load(
 ) -> Result<Document, String> {
     let folder = source.folder.as_deref();
     let overrides = override_files(source, variables)?;
-    let mut files = 0;
-    let mut loader = Loader { variables, reader: source.files, files: &mut files };
+    let mut files_read = 0;
+    let mut loader = Loader { variables, reader: source.files, files_read: &mut files_read };
+
     let mut root = loader.layer(&source.text, folder, 0)?;
     for path in &overrides {
         root = merge(&without_tags(&root), &loader.layer_file(path, folder, 0)?);
     }
+
     Ok(Document { root: without_tags(&root), overrides })
 }
 
-/// Returns the files that are merged into that of `source`: those that the user names, or else those
-/// that `docker compose up` would use in its folder.
+/// Returns the override files of `source`. Unless the user has named some, these are the files that
+/// `docker compose up` would use in its folder.
 fn override_files(
     source: &ImportSource<'_>,
     variables: &Variables,
 ) -> Result<Vec<PathBuf>, String> {
-    let named = &source.options.overrides;
-    let Some(folder) = source.folder.as_ref().filter(|_| named.is_empty()) else {
-        return Ok(named.clone());
-    };
+    if !source.options.overrides.is_empty() {
+        return Ok(source.options.overrides.clone());
+    }
+    let Some(folder) = &source.folder else { return Ok(Vec::new()) };
+
+    // `COMPOSE_FILE` applies only if its list begins with the file that is being imported.
     if let Some(list) = variables.get("COMPOSE_FILE") {
         let mut paths = list.split(':').map(|name| folder.join(name));
         if paths.next() == Some(folder.join(&source.name)) {
             return Ok(paths.collect());
         }
     }
-    let is_default = DEFAULT_FILES.contains(&source.name.as_str());
-    for path in OVERRIDE_FILES.iter().filter(|_| is_default).map(|name| folder.join(name)) {
-        if source.files.read_if_present(&path, FileRole::Compose)?.is_some() {
-            return Ok(vec![path]);
+
+    if DEFAULT_FILES.contains(&source.name.as_str()) {
+        for name in OVERRIDE_FILES {
+            let path = folder.join(name);
+            if source.files.read_if_present(&path, FileRole::Compose)?.is_some() {
+                return Ok(vec![path]);
+            }
         }
     }
+
     Ok(Vec::new())
 }
 
+/// Reads compose files recursively, within the limits `MAX_DEPTH` and `MAX_FILES`.
 struct Loader<'l> {
     variables: &'l mut Variables,
     reader: &'l FileReader<'l>,
-    /// Number of files read so far.
-    files: &'l mut usize,
+    /// Number of files read so far; shared with the loaders of included files.
+    files_read: &'l mut usize,
 }
 
 impl Loader<'_> {
@@ -86,10 +99,11 @@ impl Loader<'_> {
     }
 
     fn read(&mut self, path: &Path) -> Result<String, String> {
-        *self.files += 1;
-        if *self.files > MAX_FILES {
+        *self.files_read += 1;
+        if *self.files_read > MAX_FILES {
             return Err(format!("more than {MAX_FILES} files are included or extended"));
         }
+
         self.reader.read(path, FileRole::Compose)
     }
 
@@ -103,18 +117,27 @@ impl Loader<'_> {
         self.layer(&text, folder, depth).map_err(|error| format!("{}: {error}", path.display()))
     }
 
-    /// Reads one file with all that it includes and extends. Its tags remain.
+    /// Reads one file with everything that it includes and extends. The tags `!override` and
+    /// `!reset` remain, because the merge with earlier layers needs them.
     fn layer(&mut self, text: &str, folder: Option<&Path>, depth: usize) -> Result<Yaml, String> {
         let root = self.parse(text)?;
+
         let mut pairs = Vec::new();
-        for (key, value) in root.pairs().iter().filter(|(key, _)| key != "include") {
-            let mut services = Vec::new();
-            for (name, _) in value.pairs().iter().filter(|_| key == "services") {
-                services.push((name.clone(), self.service(&root, name, folder, depth)?));
+        for (key, value) in root.pairs() {
+            match key.as_str() {
+                "include" => {}
+                "services" if !value.pairs().is_empty() => {
+                    let mut services = Vec::new();
+                    for (name, _) in value.pairs() {
+                        services.push((name.clone(), self.service(&root, name, folder, depth)?));
+                    }
+                    pairs.push((key.clone(), Yaml::map(services)));
+                }
+                _ => pairs.push((key.clone(), value.clone())),
             }
-            let value = if services.is_empty() { value.clone() } else { Yaml::map(services) };
-            pairs.push((key.clone(), value));
         }
+
+        // The file's own values take precedence over the included ones.
         let mut included = Yaml::Null;
         for entry in root.items_of("include") {
             included = merge(&included, &self.include(entry, folder, depth + 1)?);
@@ -130,12 +153,14 @@ impl Loader<'_> {
         folder: Option<&Path>,
         depth: usize,
     ) -> Result<Yaml, String> {
-        let service = root.get("services").and_then(|services| services.get(name));
-        let service = service.ok_or_else(|| format!("extends: there is no service {name}"))?;
+        let Some(service) = root.get("services").and_then(|services| services.get(name)) else {
+            return Err(format!("extends: there is no service {name}"));
+        };
         let Some(extends) = service.get("extends") else { return Ok(service.clone()) };
         if depth > MAX_DEPTH {
             return Err(format!("{name}: extends: the services extend each other"));
         }
+
         let base_name = extends.text().or(extends.text_of("service")).unwrap_or_default();
         let base = match extends.text_of("file") {
             None => without_tags(&self.service(root, base_name, folder, depth + 1)?),
@@ -149,12 +174,13 @@ impl Loader<'_> {
                 rebase_service(&without_tags(&base), path.parent().unwrap_or(&path))
             }
         };
+
         let own = service.pairs().iter().filter(|(key, _)| key != "extends");
         Ok(merge(&base, &Yaml::map(own.cloned())))
     }
 
-    /// Returns the services and their resources from an entry of `include`. An included file has its
-    /// own folder and its own `.env`.
+    /// Returns the services and their resources from an entry of `include`. An included file has
+    /// its own folder and its own `.env`.
     fn include(
         &mut self,
         entry: &Yaml,
@@ -165,24 +191,23 @@ impl Loader<'_> {
             return Err("include: the files include each other".to_owned());
         }
         let folder = folder.ok_or_else(|| needs_folder("the files of `include`"))?;
-        let paths_in = |list: &[Yaml]| -> Vec<PathBuf> {
-            list.iter().filter_map(Yaml::text).map(|name| folder.join(name)).collect()
+
+        let paths = paths_in(folder, entry.get("path").unwrap_or(entry).items());
+        let own_folder = match entry.text_of("project_directory") {
+            Some(name) => folder.join(name),
+            None => paths
+                .first()
+                .and_then(|path| path.parent())
+                .ok_or("include: expected the path of a file")?
+                .to_owned(),
         };
-        let paths = paths_in(entry.get("path").unwrap_or(entry).items());
-        let own_folder = entry.text_of("project_directory").map(|name| folder.join(name));
-        let own_folder = own_folder.or_else(|| paths.first()?.parent().map(Path::to_owned));
-        let own_folder = own_folder.ok_or("include: expected the path of a file")?;
-        let env_files = paths_in(entry.items_of("env_file"));
-        let (reader, kind) = (self.reader, FileRole::Variables);
-        let dot_env = if env_files.is_empty() {
-            reader.read_if_present(&own_folder.join(".env"), kind)?.unwrap_or_default()
-        } else {
-            let texts = env_files.iter().map(|path| reader.read(path, kind));
-            texts.collect::<Result<Vec<_>, _>>()?.join("\n")
-        };
-        let files = &mut *self.files;
+        let env_files = paths_in(folder, entry.items_of("env_file"));
+        let dot_env = self.reader.read_env_files(&env_files, &own_folder)?;
+
+        let reader = self.reader;
+        let files_read = &mut *self.files_read;
         let root = self.variables.with_file(&dot_env, |variables| {
-            let mut loader = Loader { variables, reader, files };
+            let mut loader = Loader { variables, reader, files_read };
             let mut root = Yaml::Null;
             for path in &paths {
                 let layer = loader.layer_file(path, Some(&own_folder), depth)?;
@@ -190,44 +215,74 @@ impl Loader<'_> {
             }
             Ok(root)
         })?;
-        let section = |(key, value): &(String, Yaml)| {
-            let value = match key.as_str() {
-                "services" => map_values(value, |_, service| rebase_service(service, &own_folder)),
-                "secrets" | "configs" => {
-                    map_values(value, |_, entry| rebase_field(entry, "file", &own_folder))
-                }
-                "volumes" | "networks" | "x-covey" => value.clone(),
-                _ => return None,
-            };
-            Some((key.clone(), value))
-        };
-        Ok(Yaml::map(root.pairs().iter().filter_map(section)))
+
+        Ok(included_sections(&root, &own_folder))
     }
+}
+
+/// Resolves a list of file names in `folder`.
+fn paths_in(folder: &Path, names: &[Yaml]) -> Vec<PathBuf> {
+    names.iter().filter_map(Yaml::text).map(|name| folder.join(name)).collect()
+}
+
+/// Returns the sections that an included file contributes, with their paths resolved in `folder`.
+fn included_sections(root: &Yaml, folder: &Path) -> Yaml {
+    let mut sections = Vec::new();
+    for (key, value) in root.pairs() {
+        let section = match key.as_str() {
+            "services" => map_values(value, |_, service| rebase_service(service, folder)),
+            "secrets" | "configs" => {
+                map_values(value, |_, entry| rebase_field(entry, "file", folder))
+            }
+            "volumes" | "networks" | "x-covey" => value.clone(),
+            _ => continue,
+        };
+        sections.push((key.clone(), section));
+    }
+
+    Yaml::map(sections)
 }
 
 /// Returns a service whose relative paths are resolved in `folder`.
 fn rebase_service(service: &Yaml, folder: &Path) -> Yaml {
-    let volume = |entry: &Yaml| match entry.text() {
+    map_values(service, |key, value| {
+        let entries = value.items().iter();
+        match key {
+            "volumes" => Yaml::List(entries.map(|entry| rebase_volume(entry, folder)).collect()),
+            "env_file" => Yaml::List(entries.map(|entry| rebase_env_file(entry, folder)).collect()),
+            _ => value.clone(),
+        }
+    })
+}
+
+/// Rebases an entry of `volumes` if its source is a path, rather than the name of a volume.
+fn rebase_volume(entry: &Yaml, folder: &Path) -> Yaml {
+    match entry.text() {
         Some(text) if text.starts_with('.') => rebase(entry, folder),
         None if entry.text_of("type") == Some("bind") => rebase_field(entry, "source", folder),
-        Some(_) | None => entry.clone(),
-    };
-    let env_file = |entry: &Yaml| rebase_field(&rebase(entry, folder), "path", folder);
-    map_values(service, |key, value| match key {
-        "volumes" => Yaml::List(value.items().iter().map(volume).collect()),
-        "env_file" => Yaml::List(value.items().iter().map(env_file).collect()),
-        _ => value.clone(),
-    })
+        _ => entry.clone(),
+    }
+}
+
+/// Rebases an entry of `env_file`, which is a path or a mapping with a `path`.
+fn rebase_env_file(entry: &Yaml, folder: &Path) -> Yaml {
+    match entry {
+        Yaml::Map(_) => rebase_field(entry, "path", folder),
+        _ => rebase(entry, folder),
+    }
 }
 
 fn rebase_field(entry: &Yaml, field: &str, folder: &Path) -> Yaml {
     map_values(entry, |key, value| if key == field { rebase(value, folder) } else { value.clone() })
 }
 
+/// Resolves a path in `folder`, unless it is relative to the home folder.
 fn rebase(path: &Yaml, folder: &Path) -> Yaml {
-    match path.text().filter(|text| !text.starts_with('~')) {
-        Some(text) => Yaml::Quoted(folder.join(text).display().to_string()),
-        None => path.clone(),
+    match path.text() {
+        Some(text) if !text.starts_with('~') => {
+            Yaml::Quoted(folder.join(text).display().to_string())
+        }
+        _ => path.clone(),
     }
 }
 

@@ -5,7 +5,7 @@
 
 use crate::yaml::Yaml;
 
-/// Keys whose list is one value.
+/// Keys whose list is a single value, and so is replaced rather than joined.
 const REPLACED_LISTS: [&str; 3] = ["command", "entrypoint", "test"];
 /// Keys whose value is a mapping, or a list of `NAME=value`.
 const NAMED_VALUES: [&str; 6] =
@@ -20,53 +20,64 @@ pub(super) fn merge(base: &Yaml, layer: &Yaml) -> Yaml {
     merge_value("", base, layer)
 }
 
+/// Merges two values of `key`, which decides the rules that apply.
 fn merge_value(key: &str, base: &Yaml, layer: &Yaml) -> Yaml {
     match (&normalize(key, base), &normalize(key, layer)) {
         (_, Yaml::Null) => base.clone(),
-        (base @ Yaml::Map(old_pairs), layer @ Yaml::Map(new_pairs)) => {
-            let merged = old_pairs.iter().map(|(name, old)| {
-                let value = match layer.get(name) {
-                    None => old.clone(),
-                    // A variable without a value takes that of the environment.
-                    Some(new) if NAMED_VALUES.contains(&key) => new.clone(),
-                    // The name of a service may equal a key with special rules.
-                    Some(new) if key == "services" => merge(old, new),
-                    Some(new) => merge_value(name, old, new),
-                };
-                (name.clone(), value)
-            });
-            let added = new_pairs.iter().filter(|(name, _)| base.get(name).is_none());
-            Yaml::map(merged.chain(added.cloned()))
-        }
+        (old @ Yaml::Map(_), new @ Yaml::Map(_)) => merge_maps(key, old, new),
         (Yaml::List(old), Yaml::List(new)) if !REPLACED_LISTS.contains(&key) => {
-            let mut entries = old.to_vec();
-            for entry in new.iter() {
-                let id = identity(key, entry);
-                match entries.iter_mut().find(|known| identity(key, known) == id) {
-                    Some(known) => *known = entry.clone(),
-                    None => entries.push(entry.clone()),
-                }
-            }
-            Yaml::List(entries.into())
+            merge_lists(key, old, new)
         }
         (_, layer) => layer.clone(),
     }
 }
 
-/// Returns the value of a key that has two forms in the form that can be merged.
+/// Merges two mappings. The keys of `base` keep their order, and new keys follow.
+fn merge_maps(key: &str, base: &Yaml, layer: &Yaml) -> Yaml {
+    let mut pairs = Vec::new();
+    for (name, old) in base.pairs() {
+        let value = match layer.get(name) {
+            None => old.clone(),
+            // Here even a null replaces the old value: it means "take it from the environment".
+            Some(new) if NAMED_VALUES.contains(&key) => new.clone(),
+            // The name of a service may equal a key with special rules.
+            Some(new) if key == "services" => merge(old, new),
+            Some(new) => merge_value(name, old, new),
+        };
+        pairs.push((name.clone(), value));
+    }
+
+    for (name, new) in layer.pairs() {
+        if base.get(name).is_none() {
+            pairs.push((name.clone(), new.clone()));
+        }
+    }
+
+    Yaml::map(pairs)
+}
+
+/// Joins two lists. An entry of `layer` replaces an earlier entry with the same identity.
+fn merge_lists(key: &str, base: &[Yaml], layer: &[Yaml]) -> Yaml {
+    let mut entries = base.to_vec();
+    for entry in layer {
+        let id = identity(key, entry);
+        match entries.iter_mut().find(|known| identity(key, known) == id) {
+            Some(known) => *known = entry.clone(),
+            None => entries.push(entry.clone()),
+        }
+    }
+
+    Yaml::List(entries.into())
+}
+
+/// Converts `value` to the form that can be merged, if Compose allows two forms for `key`.
 pub(super) fn normalize(key: &str, value: &Yaml) -> Yaml {
     let entries = value.items().iter().filter_map(Yaml::text);
     let is_list =
         matches!(value, Yaml::List(items) if items.iter().all(|item| item.text().is_some()));
+
     if is_list && NAMED_VALUES.contains(&key) {
-        let pair = |entry: &str| {
-            let host = || entry.split_once(':').filter(|_| key == "extra_hosts");
-            match entry.split_once('=').or_else(host) {
-                Some((name, text)) => (name.to_owned(), Yaml::Quoted(text.to_owned())),
-                None => (entry.to_owned(), Yaml::Null),
-            }
-        };
-        Yaml::map(entries.map(pair))
+        Yaml::map(entries.map(|entry| split_named_value(key, entry)))
     } else if is_list && NAMES.contains(&key) {
         Yaml::map(entries.map(|name| (name.to_owned(), Yaml::Null)))
     } else if value.text().is_some() && LISTS.contains(&key) {
@@ -76,17 +87,32 @@ pub(super) fn normalize(key: &str, value: &Yaml) -> Yaml {
     }
 }
 
+/// Splits an entry `NAME=value`. In `extra_hosts`, a colon may stand for the equals sign.
+fn split_named_value(key: &str, entry: &str) -> (String, Yaml) {
+    let separator = if key == "extra_hosts" && !entry.contains('=') { ':' } else { '=' };
+
+    match entry.split_once(separator) {
+        Some((name, text)) => (name.to_owned(), Yaml::Quoted(text.to_owned())),
+        None => (entry.to_owned(), Yaml::Null),
+    }
+}
+
 /// Returns the text by which two entries of a list count as the same entry.
 fn identity(key: &str, entry: &Yaml) -> String {
     let target = match key {
-        "volumes" | "devices" => entry
-            .text()
-            .map(|text| text.split(':').nth(1).unwrap_or(text))
-            .or(entry.text_of("target")),
+        "volumes" | "devices" => match entry.text() {
+            // The short form is `SOURCE:TARGET[:OPTIONS]`, or only the target.
+            Some(text) => Some(text.split(':').nth(1).unwrap_or(text)),
+            None => entry.text_of("target"),
+        },
         "secrets" | "configs" => entry.text_of("target").or(entry.text_of("source")),
         _ => None,
     };
-    target.or(entry.text()).map_or_else(|| entry.to_json().to_string(), str::to_owned)
+
+    match target.or(entry.text()) {
+        Some(text) => text.to_owned(),
+        None => entry.to_json().to_string(),
+    }
 }
 
 /// Returns `value` without its tags, and without the keys that `!reset` removes.
@@ -95,10 +121,12 @@ pub(super) fn without_tags(value: &Yaml) -> Yaml {
         Yaml::Null | Yaml::Scalar(_) | Yaml::Quoted(_) => value.clone(),
         Yaml::Override(value) => without_tags(value),
         Yaml::List(items) => Yaml::List(items.iter().map(without_tags).collect()),
-        Yaml::Map(pairs) => {
-            let pairs = pairs.iter().filter(|(_, value)| !is_reset(value));
-            Yaml::map(pairs.map(|(key, value)| (key.clone(), without_tags(value))))
-        }
+        Yaml::Map(pairs) => Yaml::map(
+            pairs
+                .iter()
+                .filter(|(_, value)| !is_reset(value))
+                .map(|(key, value)| (key.clone(), without_tags(value))),
+        ),
     }
 }
 

@@ -1,4 +1,8 @@
 //! Networks and host names of services.
+//!
+//! A service either has a `network_mode`, or joins networks that are defined at the top of the
+//! file. Its settings in one network are an *endpoint*. A stack that is imported with a prefix is a
+//! *copy*: its containers and networks get that prefix, so that it can run beside the original.
 
 #[cfg(test)]
 mod tests;
@@ -35,6 +39,7 @@ impl ServiceReader<'_> {
             mode if value.items_of("networks").is_empty() => self.network_mode(name, service, mode),
             _ => return Err("network_mode: it cannot be combined with `networks`".to_owned()),
         }
+
         for (on, alias) in links(value) {
             service.depends_on.entry(on.to_owned()).or_default();
             if service.network == ServiceNetwork::Bridge {
@@ -42,24 +47,34 @@ impl ServiceReader<'_> {
             }
         }
 
+        // A `mac_address` of the whole service applies to the first network that it joins.
         let first_key = service.endpoints().first().map(|(key, _)| (*key).to_owned());
         if let Some(first) = first_key.and_then(|key| service.networks.get_mut(&key))
             && let Some(Value::String(address)) = service.options.remove("MacAddress")
         {
             first.mac_address.get_or_insert(address);
         }
+
+        // The default network with default settings need not be spelled out.
         if service.endpoints() == ProjectService::default().endpoints() {
             service.networks.clear();
         }
+
         Ok(())
     }
 
+    /// Reads `network_mode`, which is a keyword, `service:NAME` or `container:NAME`.
     fn network_mode(&mut self, name: &str, service: &mut ProjectService, mode: &str) {
         service.network = match mode.split_once(':').unwrap_or((mode, "")) {
             ("service", owner) => ServiceNetwork::Service(owner.to_owned()),
             ("container", container) => {
-                let mut services = self.root.pairs_of("services").iter();
-                match services.find(|(_, it)| it.text_of("container_name") == Some(container)) {
+                // The container may belong to a service of this very file.
+                let owner = self
+                    .root
+                    .pairs_of("services")
+                    .iter()
+                    .find(|(_, other)| other.text_of("container_name") == Some(container));
+                match owner {
                     Some((owner, _)) => ServiceNetwork::Service(owner.clone()),
                     None => ServiceNetwork::Container(container.to_owned()),
                 }
@@ -75,8 +90,11 @@ impl ServiceReader<'_> {
             // The engine takes any other mode for the name of a network.
             _ => {
                 let key = format!("mode:{mode}");
-                let name = Some(mode.to_owned());
-                let network = ProjectNetwork { name, external: true, ..ProjectNetwork::default() };
+                let network = ProjectNetwork {
+                    name: Some(mode.to_owned()),
+                    external: true,
+                    ..ProjectNetwork::default()
+                };
                 self.parts.project.networks.insert(key.clone(), network);
                 service.networks.insert(key, NetworkEndpoint::default());
                 ServiceNetwork::Project
@@ -94,19 +112,14 @@ impl ServiceReader<'_> {
         let stated = normalize("networks", value.get("networks").unwrap_or(&Yaml::Null));
         let default = [(ProjectNetwork::DEFAULT.to_owned(), Yaml::Null)];
         let entries = if stated.pairs().is_empty() { &default } else { stated.pairs() };
-
-        // Podman has no links, so their names become aliases. A copy keeps the name of its original.
-        let all_links = self.root.pairs_of("services").iter().flat_map(|(_, client)| links(client));
-        let link_names = all_links.filter(|(target, _)| *target == name).map(|(_, alias)| alias);
-        let original = self.source.options.engine_prefix().and(value.text_of("container_name"));
-        let aliases: Vec<&str> = link_names.chain(original).filter(|it| *it != name).collect();
+        let aliases = self.implied_aliases(name, value);
 
         for (key, settings) in entries {
             let with_key = |error: String| format!("networks: {key}: {error}");
             let network = self.network_definition(key).map_err(with_key)?;
             let mut endpoint = endpoint(settings).map_err(with_key)?;
             if !network.external || entries.len() == 1 {
-                endpoint.aliases.extend(aliases.iter().map(|alias| (*alias).to_owned()));
+                endpoint.aliases.extend(aliases.iter().cloned());
             }
 
             service.networks.insert(key.clone(), endpoint);
@@ -114,9 +127,35 @@ impl ServiceReader<'_> {
                 self.parts.project.networks.insert(key.clone(), network);
             }
         }
+
         Ok(())
     }
 
+    /// Returns the host names that the service `name` needs besides its stated aliases.
+    fn implied_aliases(&self, name: &str, value: &Yaml) -> Vec<String> {
+        let mut aliases = Vec::new();
+
+        // Podman has no links, so their names become aliases.
+        for (_, client) in self.root.pairs_of("services") {
+            for (target, alias) in links(client) {
+                if target == name {
+                    aliases.push(alias.to_owned());
+                }
+            }
+        }
+
+        // The container of a copy is renamed, but must still answer to its original name.
+        if self.source.options.engine_prefix().is_some()
+            && let Some(original) = value.text_of("container_name")
+        {
+            aliases.push(original.to_owned());
+        }
+
+        aliases.retain(|alias| alias != name);
+        aliases
+    }
+
+    /// Reads the definition of the network `key` at the top of the file.
     fn network_definition(&self, key: &str) -> Result<ProjectNetwork, String> {
         let definition = self.root.get("networks").and_then(|networks| networks.get(key));
         if definition.is_none() && key != ProjectNetwork::DEFAULT {
@@ -163,17 +202,19 @@ impl ServiceReader<'_> {
 /// Gives the replicas of a stack private names, and leaves their TCP ports to the gateway, because
 /// several replicas may run on one computer.
 pub(super) fn separate_replicas(spec: &mut AgentSpec) {
-    if spec.replica_count() > 1
-        && let Runtime::Project(project) = &mut spec.runtime
-    {
-        project.compose_name = None;
-        for service in project.services.values_mut() {
-            service.bindings.retain(|binding| {
-                binding.protocol != BindingProtocol::Tcp
-                    || !binding.is_on_loopback()
-                    || binding.further > 0
-            });
-        }
+    if spec.replica_count() <= 1 {
+        return;
+    }
+    let Runtime::Project(project) = &mut spec.runtime else { return };
+
+    project.compose_name = None;
+    for service in project.services.values_mut() {
+        service.bindings.retain(|binding| {
+            let suits_gateway = binding.protocol == BindingProtocol::Tcp
+                && binding.is_on_loopback()
+                && binding.further == 0;
+            !suits_gateway
+        });
     }
 }
 
@@ -193,37 +234,44 @@ fn endpoint(settings: &Yaml) -> Result<NetworkEndpoint, String> {
             _ => return Err(unsupported_keys::refusal(key)),
         }
     }
+
     Ok(endpoint)
 }
 
-/// Reads `ipam`.
+/// Reads the subnets in `ipam`, the section on IP address management.
 fn subnets(ipam: &Yaml) -> Result<Vec<NetworkSubnet>, String> {
     let mut subnets = Vec::new();
     for (key, value) in stated_pairs(ipam) {
         match key {
             "driver" if value.text() == Some("default") => {}
             "config" => {
-                let config = serde_json::from_value(value.to_json());
-                subnets = config.map_err(|error| format!("ipam: {error}"))?;
+                subnets = serde_json::from_value(value.to_json())
+                    .map_err(|error| format!("ipam: {error}"))?;
             }
             _ => return Err(unsupported_keys::refusal(&format!("ipam.{key}"))),
         }
     }
+
     Ok(subnets)
 }
 
-/// Iterates over the keys of a mapping that have a value, and are no extensions.
+/// Iterates over the entries of a mapping, skipping extensions (`x-…`) and empty values.
 fn stated_pairs(mapping: &Yaml) -> impl Iterator<Item = (&str, &Yaml)> {
-    let pairs = mapping.pairs().iter().map(|(key, value)| (key.as_str(), value));
-    pairs.filter(|(key, value)| {
-        !key.starts_with("x-") && !matches!(value, Yaml::Null) && value.text() != Some("")
-    })
+    mapping
+        .pairs()
+        .iter()
+        .map(|(key, value)| (key.as_str(), value))
+        .filter(|(key, _)| !key.starts_with("x-"))
+        .filter(|(_, value)| !matches!(value, Yaml::Null) && value.text() != Some(""))
 }
 
 /// Iterates over the `links` of a service, as `(linked service, alias)`.
 fn links(service: &Yaml) -> impl Iterator<Item = (&str, &str)> {
-    let entries = service.items_of("links").iter().filter_map(Yaml::text);
-    entries.map(|entry| entry.split_once(':').unwrap_or((entry, entry)))
+    service
+        .items_of("links")
+        .iter()
+        .filter_map(Yaml::text)
+        .map(|entry| entry.split_once(':').unwrap_or((entry, entry)))
 }
 
 /// Reads `extra_hosts` as entries `NAME:ADDRESS`.

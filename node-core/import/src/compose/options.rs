@@ -1,4 +1,7 @@
-//! Keys of services that pass to the engine, each as one field of its API.
+//! Keys of services that are passed on to the container engine, each as one field of its API.
+//!
+//! Most of them only need a new name and a converted value, which the table `OPTIONS` provides. The
+//! few keys that refer to files or to other services are resolved by `ServiceReader::references`.
 
 use covey_types::agent::{Mount, ProjectService};
 use serde_json::{Map, Value, json};
@@ -11,10 +14,10 @@ use super::{
 };
 use crate::{files::FileRole, yaml::Yaml};
 
-/// Function that converts a value of a compose file to that of the engine.
+/// Converts a value in a compose file to the form that the engine expects.
 type Conversion = fn(&Yaml) -> Result<Value, String>;
 
-/// Keys with their fields.
+/// Rows of: the key in a compose file, the field in the engine's API, and the conversion.
 const OPTIONS: &[(&str, &str, Conversion)] = &[
     ("annotations", "Annotations", |value| Ok(json!(named_texts("annotations", value)))),
     ("blkio_config.device_read_bps", "BlkioDeviceReadBps", device_limits),
@@ -43,20 +46,21 @@ const OPTIONS: &[(&str, &str, Conversion)] = &[
     ("mem_reservation", "MemoryReservation", size),
     ("mem_swappiness", "MemorySwappiness", number),
     ("memswap_limit", "MemorySwap", size),
-    ("oom_kill_disable", "OomKillDisable", |value| Ok(is_true(value).into())),
+    ("oom_kill_disable", "OomKillDisable", switch),
     ("oom_score_adj", "OomScoreAdj", number),
     ("pid", "PidMode", word),
     ("pids_limit", "PidsLimit", number),
     ("runtime", "Runtime", word),
-    ("stdin_open", "OpenStdin", |value| Ok(is_true(value).into())),
+    ("stdin_open", "OpenStdin", switch),
     ("storage_opt", "StorageOpt", |value| Ok(json!(named_texts("", value)))),
-    ("tty", "Tty", |value| Ok(is_true(value).into())),
+    ("tty", "Tty", switch),
     ("userns_mode", "UsernsMode", word),
     ("uts", "UTSMode", word),
 ];
 
 /// Reads an option into `service`; returns `false` for any other key.
 pub(super) fn read(service: &mut ProjectService, key: &str, value: &Yaml) -> Result<bool, String> {
+    // Each part of this mapping has its own row in the table.
     if key == "blkio_config" {
         for (part, value) in value.pairs() {
             if !read(service, &format!("{key}.{part}"), value)? {
@@ -69,6 +73,7 @@ pub(super) fn read(service: &mut ProjectService, key: &str, value: &Yaml) -> Res
     let Some((_, field, convert)) = OPTIONS.iter().find(|(known, ..)| *known == key) else {
         return Ok(false);
     };
+
     // An unset variable leaves the default.
     if value.text() != Some("") {
         service.options.insert((*field).to_owned(), convert(value)?);
@@ -91,24 +96,30 @@ impl ServiceReader<'_> {
         service: &mut ProjectService,
         value: &Yaml,
     ) -> Result<(), String> {
-        let modes = ["ipc", "pid"].into_iter().filter_map(|key| value.text_of(key));
-        for owner in modes.filter_map(|mode| mode.strip_prefix("service:")) {
-            service.depends_on.entry(owner.to_owned()).or_default();
+        // A service that joins a namespace of another service has to start after it.
+        for key in ["ipc", "pid"] {
+            if let Some(mode) = value.text_of(key)
+                && let Some(owner) = mode.strip_prefix("service:")
+            {
+                service.depends_on.entry(owner.to_owned()).or_default();
+            }
         }
+
         for entry in value.items_of("volumes_from") {
-            let result = self.volumes_from(name, service, text(entry)?);
-            result.map_err(|error| format!("volumes_from: {error}"))?;
+            self.volumes_from(name, service, text(entry)?)
+                .map_err(|error| format!("volumes_from: {error}"))?;
         }
 
         // Later files, and `labels`, take precedence.
         for file in value.items_of("label_file").iter().rev() {
-            let lines = self.source.files.read(&self.resolve(text(file)?)?, FileRole::Variables)?;
+            let path = self.resolve(text(file)?)?;
+            let lines = self.source.files.read(&path, FileRole::Variables)?;
             for (label, text) in self.variables.read_file(&lines, &service.labels)? {
                 service.labels.entry(label).or_insert(text);
             }
         }
 
-        // The engine takes a profile of seccomp, and not its path.
+        // The engine expects the contents of a seccomp profile, not its path.
         for option in &mut service.privileges.security_opt {
             if let Some(("seccomp", path)) = option.split_once([':', '='])
                 && !matches!(path, "unconfined" | "builtin")
@@ -119,11 +130,14 @@ impl ServiceReader<'_> {
                 *option = format!("seccomp={profile}");
             }
         }
+
         Ok(())
     }
 
-    /// Gives a service the volumes of another one. They are listed, so that the service is paused
-    /// for their snapshots; the engine adds those that only the other image declares.
+    /// Gives a service the volumes of another service.
+    ///
+    /// The volumes are added to the service's own list, so that it is paused for their snapshots.
+    /// The engine adds any volumes that only the image of the other service declares.
     fn volumes_from(
         &mut self,
         name: &str,
@@ -132,21 +146,29 @@ impl ServiceReader<'_> {
     ) -> Result<(), String> {
         let (owner, access) = entry.split_once(':').unwrap_or((entry, "rw"));
         let definition = self.root.get("services").and_then(|services| services.get(owner));
-        let Some(definition) = definition.filter(|it| !it.items_of("volumes").is_empty()) else {
+        let volumes = definition.unwrap_or(&Yaml::Null).items_of("volumes");
+        if volumes.is_empty() {
             return Err(format!(
                 "Covey cannot tell the volumes of {entry}; list them under the `volumes` of {name}"
             ));
-        };
+        }
 
         let mut shared = ProjectService::default();
-        for volume in definition.items_of("volumes") {
+        for volume in volumes {
             self.volume(owner, &mut shared, volume)?;
         }
+
         for volume in shared.volumes {
             let Mount { source, target, .. } = Mount::parse(&volume);
-            if service.volumes.iter().all(|own| Mount::parse(own).target != target) {
-                let read_only = (access == "ro").then(|| format!("{source}:{target}:ro"));
-                service.volumes.push(read_only.unwrap_or(volume));
+            // The service's own volume at the same path takes precedence.
+            if service.volumes.iter().any(|own| Mount::parse(own).target == target) {
+                continue;
+            }
+
+            if access == "ro" {
+                service.volumes.push(format!("{source}:{target}:ro"));
+            } else {
+                service.volumes.push(volume);
             }
         }
 
@@ -154,6 +176,10 @@ impl ServiceReader<'_> {
         append(service, "VolumesFrom", format!("service:{entry}"));
         Ok(())
     }
+}
+
+fn switch(value: &Yaml) -> Result<Value, String> {
+    Ok(is_true(value).into())
 }
 
 fn word(value: &Yaml) -> Result<Value, String> {
@@ -173,33 +199,46 @@ fn size(value: &Yaml) -> Result<Value, String> {
     number(value).or_else(|_| bytes(value).map(Value::from))
 }
 
+/// Converts a duration such as `50ms`, or a plain number of microseconds.
 fn microseconds(value: &Yaml) -> Result<Value, String> {
     number(value).or_else(|_| Ok((nanoseconds(value)? / 1_000).into()))
 }
 
+/// Converts a list of block devices, each with a weight or a rate.
 fn device_limits(value: &Yaml) -> Result<Value, String> {
-    let limit = |entry: &Yaml| -> Result<Value, String> {
+    let mut limits = Vec::new();
+    for entry in value.items() {
         let (key, field) =
             if entry.get("weight").is_some() { ("weight", "Weight") } else { ("rate", "Rate") };
         let amount = bytes(entry.get(key).unwrap_or(&Yaml::Null))?;
-        Ok(json!({ "Path": entry.text_of("path"), field: amount }))
-    };
-    value.items().iter().map(limit).collect()
+        limits.push(json!({ "Path": entry.text_of("path"), field: amount }));
+    }
+
+    Ok(Value::Array(limits))
 }
 
+/// Converts `expose` to the engine's set of ports, such as `{"80/tcp": {}}`.
 fn exposed_ports(value: &Yaml) -> Result<Value, String> {
     let mut ports = Map::new();
     for entry in texts(value)? {
         let (range, protocol) = entry.split_once('/').unwrap_or((&entry, "tcp"));
         // Some files write `8080:80` here, which publishes nothing.
-        let range = parse_range(range.rsplit(':').next().unwrap_or(range))?;
-        ports.extend(range.map(|number| (format!("{number}/{protocol}"), json!({}))));
+        let targets = range.rsplit(':').next().unwrap_or(range);
+
+        for number in parse_range(targets)? {
+            ports.insert(format!("{number}/{protocol}"), json!({}));
+        }
     }
+
     Ok(ports.into())
 }
 
 fn log_config(value: &Yaml) -> Result<Value, String> {
-    let driver = value.get("driver").map(text).transpose()?.unwrap_or_default();
+    let driver = match value.get("driver") {
+        Some(driver) => text(driver)?,
+        None => "",
+    };
     let options = named_texts("", value.get("options").unwrap_or(&Yaml::Null));
+
     Ok(json!({ "Type": driver, "Config": options }))
 }

@@ -1,4 +1,8 @@
 //! Published ports of services.
+//!
+//! An entry of `ports` becomes a *binding*, which the container engine opens on the computer that
+//! runs the stack. Where possible it also becomes a port of the agent, which the *gateway* serves
+//! on every computer of the cluster, so that clients still reach the stack after it has moved.
 
 use std::ops::RangeInclusive;
 
@@ -43,7 +47,7 @@ impl ServiceReader<'_> {
     ) -> Result<(), String> {
         let mut served = Vec::new();
         for entry in value.items_of("ports") {
-            let mut binding = binding(entry)?;
+            let mut binding = binding(PortEntry::read(entry)?)?;
             if service.network == ServiceNetwork::Host {
                 binding.number = Some(binding.target);
             } else if !service.network.publishes_ports() {
@@ -54,52 +58,73 @@ impl ServiceReader<'_> {
                 service.bindings.push(binding);
             }
 
-            let ports = (binding.number, binding.target);
-            if self.suits_gateway(service, binding) && !served.contains(&ports) {
+            // Several bindings may have the same numbers, for example for IPv4 and IPv6.
+            let numbers = (binding.number, binding.target);
+            if self.suits_gateway(service, binding) && !served.contains(&numbers) {
                 let port = self.tcp_port(service, binding, entry)?;
                 let target = Some(binding.target);
                 service.ports.push(PublishedPort { name: port.name.clone(), target });
                 self.parts.ports.push(port);
-                served.push(ports);
+                served.push(numbers);
             } else if entry.get(Extension::KEY).is_some() {
                 return Err(format!("x-covey: {binding} is open only on the stack's own computer"));
             }
         }
+
         Ok(())
     }
 
     /// Returns `true` if the gateway may serve the first port of a binding. It must not open a port
     /// that the file restricts to an address, or to networks without a route to the computer.
     fn suits_gateway(&self, service: &ProjectService, binding: PortBinding) -> bool {
-        let is_routed = |key: &str| {
-            let network = self.parts.project.networks.get(key);
-            network.is_none_or(|it| it.external || !it.internal && !it.belongs_to_computer())
-        };
         let endpoints = service.endpoints();
+        let is_reachable =
+            endpoints.is_empty() || endpoints.iter().any(|(key, _)| self.is_routed(key));
 
         binding.protocol == BindingProtocol::Tcp
             && binding.is_on_loopback()
             && self.parts.ports.len() < MAX_PORTS
-            && (endpoints.is_empty() || endpoints.iter().any(|(key, _)| is_routed(key)))
+            && is_reachable
+    }
+
+    /// Whether the computer has a route into the network `key`.
+    fn is_routed(&self, key: &str) -> bool {
+        // A network with default settings has no entry.
+        let Some(network) = self.parts.project.networks.get(key) else { return true };
+
+        network.external || (!network.internal && !network.belongs_to_computer())
+    }
+
+    /// Whether the port of an entry speaks HTTP. This is guessed from its number `target`, unless
+    /// the entry states a protocol, or the file marks another port as HTTP.
+    fn speaks_http(&self, entry: &Yaml, target: u16) -> bool {
+        if let Some(protocol) = entry.get("app_protocol") {
+            return protocol.text() == Some("http");
+        }
+
+        let has_marked_port = self
+            .root
+            .pairs_of("services")
+            .iter()
+            .flat_map(|(_, service)| service.items_of("ports"))
+            .any(|port| port.text_of("app_protocol") == Some("http"));
+        !has_marked_port && is_http_port(target)
     }
 
     /// Returns the port of the agent for a binding, with the fields that `x-covey` states.
     fn tcp_port(
         &self,
         service: &ProjectService,
-        PortBinding { address, number: published, target, .. }: PortBinding,
+        binding: PortBinding,
         entry: &Yaml,
     ) -> Result<Port, String> {
+        let PortBinding { address, number: published, target, .. } = binding;
         let is_local = address.is_some_and(|ip| ip.is_loopback());
         let reach = if is_local { PortReach::Cluster } else { PortReach::Lan };
+
+        // Only the first HTTP port of a stack is served as HTTP. All others are plain TCP.
         let ports = &self.parts.ports;
-        let is_usual = HTTP_PORTS.iter().any(|range| range.contains(&target));
-        let is_stated = |port: &Yaml| port.text_of("app_protocol") == Some("http");
-        let mut services = self.root.pairs_of("services").iter();
-        let has_stated =
-            services.any(|(_, service)| service.items_of("ports").iter().any(is_stated));
-        let is_guessed = is_usual && !has_stated && entry.get("app_protocol").is_none();
-        let mut port = if (is_stated(entry) || is_guessed) && Port::first_http(ports).is_none() {
+        let mut port = if self.speaks_http(entry, target) && Port::first_http(ports).is_none() {
             Port { published, reach, ..Port::default() }
         } else {
             let mut name = format!("tcp-{}", published.unwrap_or(target));
@@ -108,11 +133,14 @@ impl ServiceReader<'_> {
             }
             Port { name, protocol: PortProtocol::Tcp, number: published, reach, ..Port::default() }
         };
+
         if service.network == ServiceNetwork::Host {
             // The service itself holds the number on all addresses of its computer.
-            port =
-                Port { number: Some(target), published: None, reach: PortReach::Cluster, ..port };
+            port.number = Some(target);
+            port.published = None;
+            port.reach = PortReach::Cluster;
         }
+
         match entry.get(Extension::KEY) {
             Some(fields) => overlay(&port, &fields.to_json()),
             None => Ok(port),
@@ -120,22 +148,24 @@ impl ServiceReader<'_> {
     }
 }
 
-/// Reads an entry of `ports`.
-fn binding(entry: &Yaml) -> Result<PortBinding, String> {
-    const KEYS: [&str; 7] =
-        ["app_protocol", "host_ip", "mode", "name", "protocol", "published", "target"];
+/// Returns `true` if containers commonly serve HTTP at the port `number`.
+#[must_use]
+pub fn is_http_port(number: u16) -> bool {
+    HTTP_PORTS.iter().any(|range| range.contains(&number))
+}
 
-    let mut stated_keys = entry.pairs().iter().map(|(key, _)| key.as_str());
-    if let Some(key) = stated_keys.find(|key| !KEYS.contains(key) && !key.starts_with("x-")) {
-        return Err(unsupported_keys::refusal(key));
-    }
-    let [address, published, targets, protocol] = match entry.text_of("target") {
-        Some(target) => {
-            let field = |key: &str| entry.text_of(key).unwrap_or_default();
-            [field("host_ip"), field("published"), target, field("protocol")]
-        }
-        None => split_short_form(text(entry)?),
-    };
+/// Parses a port in the notation of `docker run -p`, such as `127.0.0.1:5353:53/udp`.
+///
+/// # Errors
+///
+/// A message that names the invalid part.
+pub fn parse_binding(text: &str) -> Result<PortBinding, String> {
+    binding(PortEntry::from_short_form(text))
+}
+
+/// Parses the parts of an entry of `ports`.
+fn binding(entry: PortEntry<'_>) -> Result<PortBinding, String> {
+    let PortEntry { address, published, targets, protocol } = entry;
 
     let address = match address.trim_matches(['[', ']']) {
         "" => None,
@@ -148,28 +178,76 @@ fn binding(entry: &Yaml) -> Result<PortBinding, String> {
         _ => return Err(format!("{protocol:?} is no protocol such as tcp or udp")),
     };
 
-    // Given a range for one port, Compose publishes any free number of it; take the first.
-    let numbers = Some(published).filter(|text| !matches!(*text, "" | "0")).map(parse_range);
-    let (numbers, range) = (numbers.transpose()?, parse_range(targets)?);
-    if range.len() > 1 && numbers.as_ref().is_some_and(|numbers| numbers.len() != range.len()) {
+    let published_range = match published {
+        // The engine chooses free numbers.
+        "" | "0" => None,
+        _ => Some(parse_range(published)?),
+    };
+    let target_range = parse_range(targets)?;
+    if let Some(published_range) = &published_range
+        && target_range.len() > 1
+        && published_range.len() != target_range.len()
+    {
         return Err(format!("the ranges {published} and {targets} differ in length"));
     }
-    let (number, (target, last)) = (numbers.map(|it| *it.start()), range.into_inner());
+
+    // Given a range for one port, Compose publishes any free number of it; take the first.
+    let number = published_range.map(|range| *range.start());
+    let (target, last) = target_range.into_inner();
     Ok(PortBinding { address, number, target, further: last - target, protocol })
 }
 
-/// Splits `[[ADDRESS:]PUBLISHED:]TARGET[/PROTOCOL]`; absent parts are empty.
-fn split_short_form(text: &str) -> [&str; 4] {
-    let (rest, protocol) = text.split_once('/').unwrap_or((text, ""));
-    let (rest, target) = rest.rsplit_once(':').unwrap_or(("", rest));
-    let (address, published) = rest.rsplit_once(':').unwrap_or(("", rest));
-    [address, published, target, protocol]
+/// The unparsed parts of an entry of `ports`; absent parts are empty.
+#[derive(Clone, Copy)]
+struct PortEntry<'a> {
+    address: &'a str,
+    /// Number or range on the computer.
+    published: &'a str,
+    /// Number or range in the container.
+    targets: &'a str,
+    protocol: &'a str,
+}
+
+impl<'a> PortEntry<'a> {
+    /// Reads an entry in its long form, which is a mapping, or in its short form.
+    fn read(entry: &'a Yaml) -> Result<Self, String> {
+        const KEYS: [&str; 7] =
+            ["app_protocol", "host_ip", "mode", "name", "protocol", "published", "target"];
+
+        for (key, _) in entry.pairs() {
+            if !KEYS.contains(&key.as_str()) && !key.starts_with("x-") {
+                return Err(unsupported_keys::refusal(key));
+            }
+        }
+
+        let Some(targets) = entry.text_of("target") else {
+            return Ok(Self::from_short_form(text(entry)?));
+        };
+        Ok(Self {
+            address: entry.text_of("host_ip").unwrap_or_default(),
+            published: entry.text_of("published").unwrap_or_default(),
+            targets,
+            protocol: entry.text_of("protocol").unwrap_or_default(),
+        })
+    }
+
+    /// Splits `[[ADDRESS:]PUBLISHED:]TARGET[/PROTOCOL]`.
+    fn from_short_form(text: &'a str) -> Self {
+        // Split from the right, because an IPv6 address contains colons itself.
+        let (rest, protocol) = text.split_once('/').unwrap_or((text, ""));
+        let (rest, targets) = rest.rsplit_once(':').unwrap_or(("", rest));
+        let (address, published) = rest.rsplit_once(':').unwrap_or(("", rest));
+
+        Self { address, published, targets, protocol }
+    }
 }
 
 /// Parses a number, or a range such as `8000-8010`.
 pub(super) fn parse_range(text: &str) -> Result<RangeInclusive<u16>, String> {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
-    let numbers = first.parse::<u16>().ok().zip(last.parse::<u16>().ok());
-    let range = numbers.map(|(first, last)| first..=last).filter(|range| !range.is_empty());
-    range.ok_or_else(|| format!("{text:?} is no port such as 8080:80"))
+
+    match (first.parse::<u16>(), last.parse::<u16>()) {
+        (Ok(first), Ok(last)) if first <= last => Ok(first..=last),
+        _ => Err(format!("{text:?} is no port such as 8080:80")),
+    }
 }

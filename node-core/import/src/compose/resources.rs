@@ -1,4 +1,8 @@
 //! Limits of services, and their privileges on the computer.
+//!
+//! Compose has two places for most limits: a key of the service, such as `mem_limit`, and the
+//! section `deploy`, which comes from Docker Swarm. Both are read into the same fields. Reserved
+//! memory and `platform` also restrict the computers on which the stack may run.
 
 use covey_types::agent::{ProjectService, ServiceGpus, ServiceUlimit};
 
@@ -38,25 +42,27 @@ impl ServiceReader<'_> {
                 privileges.gpus.get_or_insert(ServiceGpus::All);
                 return options::read(service, key, value);
             }
+
             "mem_limit" => service.memory_mib = limit(mebibytes(value)?),
             "mem_reservation" => self.reserve_memory(service, value)?,
             "cpus" => service.cpu_millis = limit(cpu_millis(value)?),
             "shm_size" => service.shm_mib = limit(mebibytes(value)?),
             "ulimits" => {
                 for (resource, limits) in value.pairs() {
-                    let part = |part: &str| parse_value(limits.get(part).unwrap_or(limits));
-                    let limit = ServiceUlimit { soft: part("soft")?, hard: part("hard")? };
-                    service.ulimits.insert(resource.clone(), limit);
+                    service.ulimits.insert(resource.clone(), ulimit(limits)?);
                 }
             }
+
             "platform" => self.read_platform(text(value)?),
             "scale" => self.read_replicas(name, key, value)?,
             "deploy" => self.read_deploy(name, service, value)?,
             _ => return options::read(service, key, value),
         }
+
         Ok(true)
     }
 
+    /// Reads `deploy`, and notes the keys that have a meaning only in Docker Swarm.
     fn read_deploy(
         &mut self,
         name: &str,
@@ -66,12 +72,14 @@ impl ServiceReader<'_> {
         for (key, value) in value.pairs() {
             match key.as_str() {
                 "replicas" => self.read_replicas(name, "deploy.replicas", value)?,
+                // These two are read below.
                 "restart_policy" | "resources" => {}
                 key => {
                     self.note_unsupported(name, &format!("deploy.{key}"), "it is for Docker Swarm");
                 }
             }
         }
+
         for (key, value) in value.pairs_of("restart_policy") {
             if key == "condition" {
                 service.restart = self.restart_policy(name, text(value)?)?;
@@ -80,7 +88,18 @@ impl ServiceReader<'_> {
                 self.note_unsupported(name, &format!("deploy.restart_policy.{key}"), reason);
             }
         }
-        for (part, values) in value.pairs_of("resources") {
+
+        self.read_deploy_resources(name, service, value)
+    }
+
+    /// Reads the limits and reservations in `deploy.resources`.
+    fn read_deploy_resources(
+        &mut self,
+        name: &str,
+        service: &mut ProjectService,
+        deploy: &Yaml,
+    ) -> Result<(), String> {
+        for (part, values) in deploy.pairs_of("resources") {
             for (key, value) in values.pairs() {
                 match (part.as_str(), key.as_str()) {
                     ("limits", "memory") => service.memory_mib = limit(mebibytes(value)?),
@@ -102,6 +121,7 @@ impl ServiceReader<'_> {
                 }
             }
         }
+
         Ok(())
     }
 
@@ -115,11 +135,13 @@ impl ServiceReader<'_> {
     /// Adds to the free memory that the computer of the project needs.
     fn reserve_memory(&mut self, service: &mut ProjectService, value: &Yaml) -> Result<(), String> {
         options::read(service, "mem_reservation", value)?;
+
         let total = &mut self.parts.placement.free_memory_mib;
         *total = total.saturating_add(mebibytes(value)?);
         Ok(())
     }
 
+    /// Reads a request for NVIDIA GPUs, or for devices of the Container Device Interface (CDI).
     fn reserve_device(
         &mut self,
         name: &str,
@@ -136,6 +158,7 @@ impl ServiceReader<'_> {
                 self.note_unsupported(name, "deploy.resources.reservations.devices", &reason);
             }
         }
+
         Ok(())
     }
 
@@ -143,6 +166,7 @@ impl ServiceReader<'_> {
     fn read_platform(&mut self, text: &str) {
         let mut parts = text.split('/').filter(|part| !part.is_empty());
         let placement = &mut self.parts.placement;
+
         if let Some(os) = parts.next() {
             placement.os = vec![os.to_owned()];
         }
@@ -154,16 +178,30 @@ impl ServiceReader<'_> {
 
 /// Returns `None` for zero, which means no limit.
 fn limit(value: u32) -> Option<u32> {
-    (value > 0).then_some(value)
+    if value == 0 { None } else { Some(value) }
 }
 
-/// Reads an entry of `devices`.
+/// Reads an entry of `ulimits`: a soft and a hard limit, or one number for both.
+fn ulimit(limits: &Yaml) -> Result<ServiceUlimit, String> {
+    Ok(ServiceUlimit {
+        soft: parse_value(limits.get("soft").unwrap_or(limits))?,
+        hard: parse_value(limits.get("hard").unwrap_or(limits))?,
+    })
+}
+
+/// Reads an entry of `devices` into the form `SOURCE[:TARGET][:PERMISSIONS]`.
 fn device(entry: &Yaml) -> Result<String, String> {
     let Some(source) = entry.text_of("source") else { return Ok(text(entry)?.to_owned()) };
+
     // A name of the Container Device Interface has no path in the container.
-    let details = ["target", "permissions"].into_iter().filter(|_| source.starts_with('/'));
-    let parts = [source].into_iter().chain(details.filter_map(|key| entry.text_of(key)));
-    Ok(parts.collect::<Vec<_>>().join(":"))
+    if !source.starts_with('/') {
+        return Ok(source.to_owned());
+    }
+
+    let mut parts = vec![source];
+    parts.extend(entry.text_of("target"));
+    parts.extend(entry.text_of("permissions"));
+    Ok(parts.join(":"))
 }
 
 fn device_ids(request: &Yaml) -> Vec<String> {
@@ -172,10 +210,12 @@ fn device_ids(request: &Yaml) -> Vec<String> {
 
 /// Reads a request for GPUs; without a number, it asks for all.
 fn gpus(request: &Yaml) -> Result<ServiceGpus, String> {
-    let ids = device_ids(request);
-    match request.get("count").filter(|count| !matches!(count.text(), Some("all" | "-1"))) {
-        Some(count) => Ok(ServiceGpus::Count(parse_value(count)?)),
-        None if ids.is_empty() => Ok(ServiceGpus::All),
-        None => Ok(ServiceGpus::Ids(ids)),
+    if let Some(count) = request.get("count")
+        && !matches!(count.text(), Some("all" | "-1"))
+    {
+        return Ok(ServiceGpus::Count(parse_value(count)?));
     }
+
+    let ids = device_ids(request);
+    if ids.is_empty() { Ok(ServiceGpus::All) } else { Ok(ServiceGpus::Ids(ids)) }
 }

@@ -1,4 +1,9 @@
 //! Services of a compose file as the services of a project.
+//!
+//! `ServiceReader` reads one service after another, and collects the results in `ProjectParts`.
+//! This file has the simple keys; the sibling modules add methods for networks, ports, volumes and
+//! so on. In all these methods, `name` is the name of the service and `service` is the result that
+//! is being built.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -59,7 +64,9 @@ pub(super) struct ServiceReader<'f> {
     pub(super) source: &'f ImportSource<'f>,
     /// Name of the project in Compose.
     pub(super) compose_name: &'f str,
+    /// Name of the agent that will run the services.
     pub(super) agent: &'f Name,
+    /// The whole document.
     pub(super) root: &'f Yaml,
     pub(super) variables: &'f mut Variables,
     pub(super) notes: &'f mut ImportNotes,
@@ -69,12 +76,19 @@ pub(super) struct ServiceReader<'f> {
 impl ServiceReader<'_> {
     /// Reads a service into the project.
     pub(super) fn service(&mut self, name: &str, value: &Yaml) -> Result<(), String> {
-        let restart = RestartPolicy::Transient;
-        let mut service = ProjectService { restart, ..ProjectService::default() };
-        // `docker compose config` writes `null` for a default.
-        for (key, entry) in value.pairs().iter().filter(|(_, entry)| !matches!(entry, Yaml::Null)) {
-            let is_supported = self.read_key(name, &mut service, key, entry);
-            if is_supported.map_err(|error| format!("{key}: {error}"))? {
+        let mut service =
+            ProjectService { restart: RestartPolicy::Transient, ..ProjectService::default() };
+
+        for (key, entry) in value.pairs() {
+            // `docker compose config` writes `null` for a default.
+            if matches!(entry, Yaml::Null) {
+                continue;
+            }
+
+            let is_supported = self
+                .read_key(name, &mut service, key, entry)
+                .map_err(|error| format!("{key}: {error}"))?;
+            if is_supported {
                 self.parts.taken_over.insert(key.clone());
             } else if let Some(reason) = unsupported_keys::omission(key) {
                 self.note_unsupported(name, key, reason);
@@ -82,21 +96,27 @@ impl ServiceReader<'_> {
                 return Err(unsupported_keys::refusal(key));
             }
         }
+
+        // These keys depend on others, so they cannot be read in the order of the file.
         self.network(name, &mut service, value)?;
         self.references(name, &mut service, value)?;
         self.ports(name, &mut service, value).map_err(|error| format!("ports: {error}"))?;
         self.environment(name, &mut service, value)?;
+
         if value.get("build").is_some() {
+            // An image that is named only by its build exists in no registry.
             service.never_pull |= service.image.is_empty();
             self.built_image(name, &mut service.image)?;
         }
+
         let swarm_restart = value.get("deploy").and_then(|deploy| deploy.get("restart_policy"));
-        if value.get("restart").or(swarm_restart).is_none() {
+        if value.get("restart").is_none() && swarm_restart.is_none() {
             self.note_changed(
                 name,
                 "restart: not set in the file, so Covey restarts after a failure",
             );
         }
+
         self.parts.project.services.insert(name.to_owned(), service);
         Ok(())
     }
@@ -137,7 +157,7 @@ impl ServiceReader<'_> {
                     self.volume(name, service, entry)?;
                 }
             }
-            "depends_on" => service.depends_on = dependencies(value)?.into_iter().collect(),
+            "depends_on" => service.depends_on = dependencies(value)?,
             "healthcheck" => {
                 service.health = health::read(value)?;
                 if value.get("start_interval").is_some() {
@@ -148,6 +168,7 @@ impl ServiceReader<'_> {
             key if LATER_KEYS.contains(&key) => {}
             key => return self.read_resource(name, service, key, value),
         }
+
         Ok(true)
     }
 
@@ -161,6 +182,7 @@ impl ServiceReader<'_> {
         if !attempts.is_empty() {
             self.note_changed(name, &format!("restart: the stack's limit applies, not {attempts}"));
         }
+
         match policy {
             "always" | "unless-stopped" | "any" => Ok(RestartPolicy::Permanent),
             "on-failure" => Ok(RestartPolicy::Transient),
@@ -177,6 +199,7 @@ impl ServiceReader<'_> {
             }
             *image = format!("{}-{name}", self.compose_name);
         }
+
         let note = format!("`docker compose build {}`: Covey does not build {image}", quoted(name));
         let need = ImportNeed::Image { name: image.clone() };
         self.notes.add_need(ImportNoteKind::ToDo, Some(name), note, need);
@@ -195,6 +218,7 @@ impl ServiceReader<'_> {
             (None, None) if path.starts_with('/') => PathBuf::from(path),
             (None, None) => return Err(needs_folder(path)),
         };
+
         let mut normalized = PathBuf::new();
         for part in path.components() {
             if part == Component::ParentDir {
@@ -203,6 +227,7 @@ impl ServiceReader<'_> {
                 normalized.push(part);
             }
         }
+
         Ok(normalized)
     }
 
@@ -218,18 +243,21 @@ impl ServiceReader<'_> {
 }
 
 /// Reads `depends_on`: a list of services, or a mapping with conditions.
-fn dependencies(value: &Yaml) -> Result<Vec<(String, ServiceCondition)>, String> {
+fn dependencies(value: &Yaml) -> Result<BTreeMap<String, ServiceCondition>, String> {
     let Yaml::Map(pairs) = value else {
         return Ok(texts(value)?.into_iter().map(|on| (on, ServiceCondition::Started)).collect());
     };
-    let dependency = |(on, details): &(String, Yaml)| {
+
+    let mut conditions = BTreeMap::new();
+    for (on, details) in pairs.iter() {
         let condition = match details.text_of("condition").unwrap_or("service_started") {
             "service_started" => ServiceCondition::Started,
             "service_healthy" => ServiceCondition::Healthy,
             "service_completed_successfully" => ServiceCondition::Completed,
             other => return Err(format!("{other:?} is no condition")),
         };
-        Ok((on.clone(), condition))
-    };
-    pairs.iter().map(dependency).collect()
+        conditions.insert(on.clone(), condition);
+    }
+
+    Ok(conditions)
 }

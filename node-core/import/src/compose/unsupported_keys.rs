@@ -1,6 +1,7 @@
 //! Keys of compose files that stacks do not support.
 //!
-//! Such a key refuses the file, unless its absence is known to take nothing from a running service.
+//! A file with such a key is refused, because the service might misbehave without it. Only keys
+//! that a running service is known not to need are left out, with a note in the plan.
 
 /// Returns `true` for a top-level key that is read, or that Compose ignores too.
 pub(super) fn is_top_level(key: &str) -> bool {
@@ -32,5 +33,6 @@ pub(super) fn refusal(key: &str) -> String {
         "x-covey" => "it belongs at the top of the file, or in a port",
         _ => "Covey does not support this key here; check its spelling and indentation",
     };
+
     format!("{}: {reason}", key.escape_debug())
 }

@@ -1,4 +1,7 @@
 //! Values of compose files: commands, durations, and sizes of memory.
+//!
+//! The YAML reader keeps every scalar as text. These functions parse that text as Compose does.
+//! Their errors describe only the value; the caller adds the service and the key.
 
 use std::{borrow::Cow, collections::BTreeMap};
 
@@ -18,15 +21,19 @@ pub(super) fn texts(value: &Yaml) -> Result<Vec<String>, String> {
 /// Returns the text of a value, or `None` if it is empty, as from an unset variable. The default of
 /// the image then applies.
 pub(super) fn non_empty_text(value: &Yaml) -> Result<Option<String>, String> {
-    Ok(Some(text(value)?.to_owned()).filter(|text| !text.is_empty()))
+    match text(value)? {
+        "" => Ok(None),
+        text => Ok(Some(text.to_owned())),
+    }
 }
 
 /// Returns the entries of `key`, whose value is a mapping or a list of `NAME=value`.
 pub(super) fn named_texts(key: &str, value: &Yaml) -> BTreeMap<String, String> {
-    let entry = |(name, value): &(String, Yaml)| {
-        (name.clone(), value.text().unwrap_or_default().to_owned())
-    };
-    normalize(key, value).pairs().iter().map(entry).collect()
+    normalize(key, value)
+        .pairs()
+        .iter()
+        .map(|(name, value)| (name.clone(), value.text().unwrap_or_default().to_owned()))
+        .collect()
 }
 
 /// Returns `true` for a switch that is on.
@@ -45,40 +52,53 @@ pub(super) fn words(value: &Yaml) -> Result<Vec<String>, String> {
 
 /// Divides a command into words. Unlike a shell, Compose knows no comments, reads `\n` and `\t` as
 /// a line end and a tab, and ends the command at the first operator.
+///
+/// Returns `None` if the line ends within quotes or after a backslash.
 fn split_command(line: &str) -> Option<Vec<String>> {
     let mut words = Vec::new();
+    // `None` between words. This differs from an empty word, which `""` produces.
     let mut word: Option<String> = None;
-    let mut quote = None;
+    let mut open_quote: Option<char> = None;
+
     let mut chars = line.chars();
     while let Some(c) = chars.next() {
-        match (quote, c) {
+        match (open_quote, c) {
+            // A backslash escapes the next character, except within single quotes.
             (None | Some('"' | '`'), '\\') => {
-                word.get_or_insert_default().push(match chars.next()? {
+                let escaped = match chars.next()? {
                     'n' => '\n',
                     't' => '\t',
-                    escaped => escaped,
-                });
+                    other => other,
+                };
+                word.get_or_insert_default().push(escaped);
             }
+            // Backticks group like quotes, but remain part of the word.
             (None | Some('`'), '`') => {
-                quote = quote.xor(Some(c));
+                open_quote = if open_quote.is_some() { None } else { Some(c) };
                 word.get_or_insert_default().push(c);
             }
             (None, '"' | '\'') => {
-                quote = Some(c);
+                open_quote = Some(c);
                 word.get_or_insert_default();
             }
-            (Some(open), _) if open == c => quote = None,
+            (Some(quote), _) if quote == c => open_quote = None,
             (None, ' ' | '\t' | '\r' | '\n') => words.extend(word.take()),
             (None, ';' | '&' | '|' | '<' | '>') => {
                 // The number of a stream, as in `2>`, belongs to the operator.
-                word.take_if(|word| c == '>' && word.starts_with(|c: char| c.is_ascii_digit()));
+                if c == '>' {
+                    word.take_if(|word| word.starts_with(|first: char| first.is_ascii_digit()));
+                }
                 break;
             }
             _ => word.get_or_insert_default().push(c),
         }
     }
+
+    if open_quote.is_some() {
+        return None;
+    }
     words.extend(word);
-    quote.is_none().then_some(words)
+    Some(words)
 }
 
 /// Quotes `text` as one shell word, for a command line that the user copies from the plan.
@@ -101,16 +121,21 @@ pub(super) fn milliseconds(value: &Yaml) -> Result<u64, String> {
 /// Returns a duration in nanoseconds.
 pub(super) fn nanoseconds(value: &Yaml) -> Result<u64, String> {
     let text = text(value)?;
-    let nanoseconds = if text == "0" { Some(0) } else { parse_duration(text) };
-    nanoseconds.ok_or_else(|| format!("{text:?} is no duration such as 1m30s"))
+    if text == "0" {
+        return Ok(0);
+    }
+
+    parse_duration(text).ok_or_else(|| format!("{text:?} is no duration such as 1m30s"))
 }
 
+/// Adds up a sequence of numbers with units, in nanoseconds.
 fn parse_duration(mut text: &str) -> Option<u64> {
     let mut nanoseconds = 0_u64;
     while !text.is_empty() {
         let (number, rest) = text.split_at(text.find(char::is_alphabetic)?);
-        let (unit, rest) =
-            rest.split_at(rest.find(|c: char| !c.is_alphabetic()).unwrap_or(rest.len()));
+        let unit_len = rest.find(|c: char| !c.is_alphabetic()).unwrap_or(rest.len());
+        let (unit, rest) = rest.split_at(unit_len);
+
         let factor = match unit {
             "ns" => 1,
             "us" => 1_000,
@@ -123,14 +148,16 @@ fn parse_duration(mut text: &str) -> Option<u64> {
         nanoseconds = nanoseconds.checked_add(scale(number, factor)?)?;
         text = rest;
     }
+
     Some(nanoseconds)
 }
 
 /// Returns a number of cores such as `0.5`, in thousandths.
 pub(super) fn cpu_millis(value: &Yaml) -> Result<u32, String> {
     let text = text(value)?;
-    let millis = scale(text, 1_000).and_then(|millis| u32::try_from(millis).ok());
-    millis.ok_or_else(|| format!("{text:?} is no number of cores such as 0.5"))
+    scale(text, 1_000)
+        .and_then(|millis| u32::try_from(millis).ok())
+        .ok_or_else(|| format!("{text:?} is no number of cores such as 0.5"))
 }
 
 /// Returns a size of memory such as `1.5g`, in MiB, rounded up.
@@ -147,6 +174,8 @@ pub(super) fn bytes(value: &Yaml) -> Result<u64, String> {
 fn parse_size(text: &str) -> Option<u64> {
     let number = text.trim_end_matches(|c: char| c.is_ascii_alphabetic());
     let unit = text.get(number.len()..)?.to_ascii_lowercase();
+
+    // Only the first letter counts: `m`, `mb` and `MiB` are the same unit.
     let shift = match unit.chars().next() {
         None | Some('b') => 0,
         Some('k') => 10,
@@ -154,13 +183,16 @@ fn parse_size(text: &str) -> Option<u64> {
         Some('g') => 30,
         Some(_) => return None,
     };
+
     scale(number.trim_end(), 1 << shift)
 }
 
 /// Multiplies a decimal number such as `1.5` by `factor`.
 fn scale(number: &str, factor: u64) -> Option<u64> {
+    // `1.5` is taken as 15 / 10, which avoids the rounding errors of floating point.
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let digits: u64 = format!("{whole}{fraction}").parse().ok()?;
     let divisor = 10_u64.checked_pow(u32::try_from(fraction.len()).ok()?)?;
+
     Some(digits.checked_mul(factor)? / divisor)
 }

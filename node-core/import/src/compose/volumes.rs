@@ -1,4 +1,9 @@
 //! Volumes of services.
+//!
+//! Each entry of `volumes` is brought into the form `SOURCE:TARGET[:OPTIONS]`, where the source is
+//! an absolute path or the name of a volume. A volume either belongs to the project, or is
+//! *external*: it lives in the container engine, independently of the stack. Which mounts get
+//! snapshots is decided later, by the module `mounts`.
 
 use std::collections::BTreeMap;
 
@@ -24,8 +29,9 @@ impl ServiceReader<'_> {
         service: &mut ProjectService,
         entry: &Yaml,
     ) -> Result<(), String> {
-        let (source, target, mut options) = split_volume(entry)?;
+        let VolumeEntry { source, target, mut options } = VolumeEntry::read(entry)?;
         options.retain(|option| !OBSOLETE_OPTIONS.contains(option));
+
         // With the whole volume, the service could delete the files of other services.
         if options.contains(&"subpath") {
             return Err(format!("`subpath` is not supported: give {target} a volume of its own"));
@@ -38,30 +44,30 @@ impl ServiceReader<'_> {
         let source = match entry.text_of("type") {
             Some("tmpfs") => {
                 service.tmpfs.push(tmpfs(target, entry)?);
-                None
+                return Ok(());
             }
-            Some("bind") => Some(self.folder(name, source)?),
-            None if source.starts_with(['.', '/', '~']) => Some(self.folder(name, source)?),
+            Some("bind") => self.folder(name, source)?,
+            None if source.starts_with(['.', '/', '~']) => self.folder(name, source)?,
             None | Some("volume") if source.is_empty() => {
                 let volume = Mount::anonymous_name(name, target);
                 self.note_changed(name, &format!("the volume at {target} gets the name {volume}"));
-                Some(volume)
+                volume
             }
-            None | Some("volume") => Some(self.named_volume(name, source)?),
+            None | Some("volume") => self.named_volume(name, source)?,
             Some(kind) => return Err(format!("Covey does not support volumes of type {kind}")),
         };
-        let creates_path = entry.get("bind").and_then(|bind| bind.get("create_host_path"));
-        if let Some(path) = source.as_ref().filter(|_| !creates_path.is_none_or(is_true))
-            && self.source.files.is_missing(path.as_ref())
-        {
-            return Err(format!("{path} does not exist, and `create_host_path` is off"));
+
+        let may_create =
+            entry.get("bind").and_then(|bind| bind.get("create_host_path")).is_none_or(is_true);
+        if !may_create && self.source.files.is_missing(source.as_ref()) {
+            return Err(format!("{source} does not exist, and `create_host_path` is off"));
         }
 
-        let separator = if options.is_empty() { "" } else { ":" };
-        let options = options.join(",");
-        service
-            .volumes
-            .extend(source.map(|source| format!("{source}:{target}{separator}{options}")));
+        if options.is_empty() {
+            service.volumes.push(format!("{source}:{target}"));
+        } else {
+            service.volumes.push(format!("{source}:{target}:{}", options.join(",")));
+        }
         Ok(())
     }
 
@@ -69,30 +75,35 @@ impl ServiceReader<'_> {
     fn folder(&mut self, name: &str, source: &str) -> Result<String, String> {
         let path = self.resolve(source)?;
         let text = path.display().to_string();
+
         if SystemPath::of(&text).is_none() && self.source.files.is_missing(&path) {
             let note = format!("{text} does not exist, and is created as an empty folder");
             let need = ImportNeed::Folder { path: text.clone() };
             self.notes.add_need(ImportNoteKind::Changed, Some(name), note, need);
         }
+
         Ok(text)
     }
 
-    /// Reads the classes of `x-covey`, and returns them by the sources that the project has.
+    /// Reads the mount classes that `x-covey` states, and resolves their keys to the sources that
+    /// the project uses.
     pub(super) fn mount_choices(
         &self,
         stated: &BTreeMap<String, String>,
     ) -> Result<BTreeMap<String, MountClass>, String> {
-        let read = |(key, class): (&String, &String)| {
+        let mut choices = BTreeMap::new();
+        for (key, class) in stated {
             let source = if key.starts_with(['.', '/', '~']) {
                 self.resolve(key)?.display().to_string()
             } else {
                 self.parts.volume_sources.get(key).unwrap_or(key).clone()
             };
-            let class =
+            let class: MountClass =
                 class.parse().map_err(|error| format!("x-covey: mounts: {key}: {error}"))?;
-            Ok((source, class))
-        };
-        stated.iter().map(read).collect()
+            choices.insert(source, class);
+        }
+
+        Ok(choices)
     }
 
     /// Returns the source for the volume `key` of the file: a volume of the project, one of the
@@ -108,31 +119,38 @@ impl ServiceReader<'_> {
         // Older versions of the file format put the name under `external`.
         let external = definition.get("external").filter(|value| value.text() != Some("false"));
         let stated_name = definition.text_of("name").or_else(|| external?.text_of("name"));
-        let engine_name = stated_name.or(external.map(|_| key));
-        let engine_name =
-            engine_name.map_or_else(|| format!("{}_{key}", self.compose_name), str::to_owned);
+        let engine_name = match stated_name {
+            Some(stated) => stated.to_owned(),
+            None if external.is_some() => key.to_owned(),
+            None => format!("{}_{key}", self.compose_name),
+        };
 
-        let options: BTreeMap<String, String> = (definition.pairs_of("driver_opts").iter())
+        let options: BTreeMap<String, String> = definition
+            .pairs_of("driver_opts")
+            .iter()
             .filter_map(|(option, value)| Some((option.clone(), value.text()?.to_owned())))
             .collect();
         let is_bind = options.get("o").is_some_and(|text| matches!(&**text, "bind" | "bind,rw"));
         let has_driver = definition.text_of("driver").is_some_and(|driver| driver != "local");
 
-        let source = if let Some(folder) = options.get("device").filter(|_| is_bind) {
+        let source = if is_bind && let Some(folder) = options.get("device") {
             self.folder(name, folder)?
         } else if external.is_none() && options.is_empty() && !has_driver {
             // A second stack from the same file has volumes of its own.
-            let volume = self.source.options.engine_prefix().is_none().then_some(engine_name);
+            let is_copy = self.source.options.engine_prefix().is_some();
+            let volume = if is_copy { None } else { Some(engine_name) };
             let record = MountRecord { volume, ..MountRecord::default() };
             self.parts.project.mounts.insert(key.to_owned(), record);
             key.to_owned()
         } else {
             if external.is_none() {
-                self.driver_volume(name, &engine_name, (!has_driver).then_some(options));
+                let local_options = if has_driver { None } else { Some(options) };
+                self.driver_volume(name, &engine_name, local_options);
             }
             self.parts.project.external_volumes.insert(engine_name.clone());
             engine_name
         };
+
         self.parts.volume_sources.insert(key.to_owned(), source.clone());
         Ok(source)
     }
@@ -145,9 +163,11 @@ impl ServiceReader<'_> {
         options: Option<BTreeMap<String, String>>,
     ) {
         let share = options.as_ref().and_then(MountRecord::share_in);
-        // Every member can read a specification, so it gets no password.
+
+        // Every member can read a specification, so options with a password are not stored.
         let driver_options = options.filter(|options| {
-            share.is_some() && options.get("o").is_none_or(|text| !text.contains("pass"))
+            let has_password = options.get("o").is_some_and(|text| text.contains("pass"));
+            share.is_some() && !has_password
         });
         if driver_options.is_none() {
             let note = format!(
@@ -164,43 +184,84 @@ impl ServiceReader<'_> {
 
 /// Returns the entry of `tmpfs` for a volume of that type.
 fn tmpfs(target: &str, entry: &Yaml) -> Result<String, String> {
-    let setting = |key: &str| entry.get("tmpfs")?.get(key);
-    let size = setting("size").map(mebibytes).transpose()?.map(|mib| format!("size={mib}m"));
-    let mode =
-        setting("mode").map(parse_value::<u32>).transpose()?.map(|it| format!("mode={it:o}"));
-    let access = entry.get("read_only").is_some_and(is_true).then(|| "ro".to_owned());
+    let settings = entry.get("tmpfs").unwrap_or(&Yaml::Null);
 
-    let options: Vec<String> = [size, mode, access].into_iter().flatten().collect();
-    Ok(if options.is_empty() {
-        target.to_owned()
-    } else {
-        format!("{target}:{}", options.join(","))
-    })
+    let mut options = Vec::new();
+    if let Some(size) = settings.get("size") {
+        options.push(format!("size={}m", mebibytes(size)?));
+    }
+    if let Some(mode) = settings.get("mode") {
+        options.push(format!("mode={:o}", parse_value::<u32>(mode)?));
+    }
+    if entry.get("read_only").is_some_and(is_true) {
+        options.push("ro".to_owned());
+    }
+
+    if options.is_empty() {
+        return Ok(target.to_owned());
+    }
+    Ok(format!("{target}:{}", options.join(",")))
 }
 
-/// Returns source, target and options; an unnamed volume has an empty source.
-fn split_volume(entry: &Yaml) -> Result<(&str, &str, Vec<&str>), String> {
-    if let Some(target) = entry.text_of("target") {
-        let known =
-            ["bind", "consistency", "read_only", "source", "target", "tmpfs", "type", "volume"];
-        let unknown = entry.pairs().iter().map(|(key, _)| key.as_str());
-        let unknown = unknown.filter(|key| !known.contains(key) && !key.starts_with("x-"));
-        let details = ["bind", "volume", "tmpfs"].into_iter().flat_map(|part| entry.pairs_of(part));
-        let details = details.filter_map(|(key, value)| match key.as_str() {
-            "create_host_path" | "mode" | "size" => None,
-            "nocopy" if !is_true(value) => None,
-            "propagation" | "selinux" => value.text(),
-            key => Some(key),
-        });
-        let access = entry.get("read_only").is_some_and(is_true).then_some("ro");
-        let source = entry.text_of("source").unwrap_or_default();
-        return Ok((source, target, access.into_iter().chain(details).chain(unknown).collect()));
+/// The parts of an entry of `volumes`.
+struct VolumeEntry<'a> {
+    /// Path or name as the file states it; empty for an unnamed volume.
+    source: &'a str,
+    /// Path in the container.
+    target: &'a str,
+    options: Vec<&'a str>,
+}
+
+impl<'a> VolumeEntry<'a> {
+    /// Reads the long form, which is a mapping, or the short form `[SOURCE:]TARGET[:OPTIONS]`.
+    fn read(entry: &'a Yaml) -> Result<Self, String> {
+        if let Some(target) = entry.text_of("target") {
+            let source = entry.text_of("source").unwrap_or_default();
+            return Ok(Self { source, target, options: long_form_options(entry) });
+        }
+
+        let text = text(entry)?;
+        let Some((source, rest)) = text.split_once(':') else {
+            return Ok(Self { source: "", target: text, options: Vec::new() });
+        };
+        if source.is_empty() {
+            return Err(format!("{text:?} has no source"));
+        }
+
+        let (target, options) = rest.split_once(':').unwrap_or((rest, ""));
+        let options = options.split(',').filter(|option| !option.is_empty()).collect();
+        Ok(Self { source, target, options })
     }
-    let text = text(entry)?;
-    let Some((source, rest)) = text.split_once(':') else { return Ok(("", text, Vec::new())) };
-    if source.is_empty() {
-        return Err(format!("{text:?} has no source"));
+}
+
+/// Translates the settings of an entry in the long form to the options of the short form.
+fn long_form_options(entry: &Yaml) -> Vec<&str> {
+    const KNOWN_KEYS: [&str; 8] =
+        ["bind", "consistency", "read_only", "source", "target", "tmpfs", "type", "volume"];
+
+    let mut options: Vec<&str> = Vec::new();
+    if entry.get("read_only").is_some_and(is_true) {
+        options.push("ro");
     }
-    let (target, options) = rest.split_once(':').unwrap_or((rest, ""));
-    Ok((source, target, options.split(',').filter(|option| !option.is_empty()).collect()))
+
+    for section in ["bind", "volume", "tmpfs"] {
+        for (key, value) in entry.pairs_of(section) {
+            match key.as_str() {
+                // These settings are read where they are needed.
+                "create_host_path" | "mode" | "size" => {}
+                "nocopy" if !is_true(value) => {}
+                "propagation" | "selinux" => options.extend(value.text()),
+                other => options.push(other),
+            }
+        }
+    }
+
+    // Unknown keys count as options too, so that the check of the options reports them.
+    for (key, _) in entry.pairs() {
+        if !KNOWN_KEYS.contains(&key.as_str()) && !key.starts_with("x-") {
+            options.push(key);
+        }
+    }
+
+    options
 }

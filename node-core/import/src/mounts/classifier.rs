@@ -1,4 +1,9 @@
 //! Choice of a class for each mount of a planned stack.
+//!
+//! The class decides whether the files of a mount get snapshots and follow the stack to another
+//! computer. A mount is identified by its *source*: an absolute path, or the name of a volume. The
+//! sources are classified one after another, because each one that becomes data uses up room for
+//! snapshots, and includes the mounts within it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,13 +19,23 @@ use crate::plan::{ImportedAgent, PlannedMount};
 struct Classifier<'a> {
     /// Project as the file states it.
     project: &'a Project,
+    /// Project as the cluster has it; `None` for a new stack.
     stored: Option<&'a Project>,
     computer: &'a ComputerFacts,
     /// Paths that the stack mounts, without symbolic links.
     mounted: BTreeSet<&'a str>,
+    /// Records of the sources that have been classified so far.
     records: BTreeMap<String, MountRecord>,
     /// Size of the mounts that have become data so far.
     used_bytes: u64,
+}
+
+/// What the plan tells the user about a mount, besides its class.
+struct MountOutcome {
+    /// Classes that the user can ask for.
+    choices: Vec<MountClass>,
+    /// Reason why the plan cannot be applied.
+    obstacle: Option<String>,
 }
 
 impl ImportedAgent {
@@ -40,60 +55,88 @@ impl ImportedAgent {
             }
 
             let obstacle = classifier.choose(source, &mut record, choice).err();
-            outcomes.insert(source.to_owned(), (classifier.choices(source, &record), obstacle));
+            let choices = classifier.choices(source, &record);
+            outcomes.insert(source.to_owned(), MountOutcome { choices, obstacle });
             classifier.add(source, record);
         }
         project.mounts = classifier.records;
 
-        let stated = project.home.filter(|home| Some(*home) == computer.node);
-        project.home = computer.node;
-        let kept =
-            stored.and_then(|old| old.home_of_mounts().or(project.home_of_mounts()).or(old.home));
-        project.home = stated.or(kept).or(computer.node);
+        choose_home(project, stored, computer);
         if !project.data_roots().is_empty() {
             self.spec.data.get_or_insert_with(DataFolder::default);
         }
 
         // The reader of the file has pinned the stack for the system paths that it knows by name.
-        let is_unnamed_tie = |(source, record): (&String, &MountRecord)| {
+        let has_other_system_path = project.mounts.iter().any(|(source, record)| {
             record.class == MountClass::System && SystemPath::of(source).is_none()
-        };
-        if project.mounts.iter().any(is_unnamed_tie) && !shared_folders {
+        });
+        if has_other_system_path && !shared_folders {
             self.spec.placement.strategy = PlacementStrategy::Pinned;
         }
 
-        let rows = outcomes.into_iter().map(|(source, (choices, obstacle))| PlannedMount {
-            choices,
-            obstacle,
-            ..PlannedMount::new(project, source, computer)
-        });
-        self.mounts = rows.collect();
+        self.mounts = outcomes
+            .into_iter()
+            .map(|(source, outcome)| PlannedMount::new(project, source, outcome, computer))
+            .collect();
     }
 
-    /// Returns the sentences on mounts that prevent the plan.
+    /// Returns a sentence for each mount, or choice of a class, that prevents the plan.
     #[must_use]
     pub fn mount_obstacles(&self) -> Vec<String> {
-        let is_known = |source: &String| self.mounts.iter().any(|mount| mount.source == *source);
-        let unknown = self.mount_choices.keys().filter(|source| !is_known(source));
-        let unknown =
-            unknown.map(|source| format!("{} has no mount {source} with a class", self.spec.name));
-        self.mounts.iter().filter_map(|mount| mount.obstacle.clone()).chain(unknown).collect()
+        let mut obstacles: Vec<String> =
+            self.mounts.iter().filter_map(|mount| mount.obstacle.clone()).collect();
+
+        for source in self.mount_choices.keys() {
+            if !self.mounts.iter().any(|mount| mount.source == *source) {
+                obstacles.push(format!("{} has no mount {source} with a class", self.spec.name));
+            }
+        }
+
+        obstacles
+    }
+}
+
+/// Sets the home of a project, which is the computer that its paths refer to.
+fn choose_home(project: &mut Project, stored: Option<&Project>, computer: &ComputerFacts) {
+    let is_stated_home = project.home.is_some() && project.home == computer.node;
+    if is_stated_home {
+        return;
+    }
+
+    // This comes first, because `home_of_mounts` reads it.
+    project.home = computer.node;
+
+    // A stored stack keeps its home, unless only the new version has mounts that need one.
+    if let Some(old) = stored
+        && let Some(home) = old.home_of_mounts().or(project.home_of_mounts()).or(old.home)
+    {
+        project.home = Some(home);
     }
 }
 
 impl PlannedMount {
-    fn new(project: &Project, source: String, computer: &ComputerFacts) -> Self {
+    fn new(
+        project: &Project,
+        source: String,
+        outcome: MountOutcome,
+        computer: &ComputerFacts,
+    ) -> Self {
         let class = project.mount_class(&source);
         let (bytes, files) = computer.mounts.get(&source).and_then(|facts| facts.size).unzip();
+
+        // Data needs room twice: for the files, and for a snapshot. A mount that lies within
+        // another one is already counted there.
         let is_root = class == MountClass::Data && project.data_root_of(&source).0 == source;
+        let needed_bytes = if is_root { bytes.map(|bytes| bytes.saturating_mul(2)) } else { None };
+
         Self {
             class,
             reason: project.mount_reason(&source),
             bytes,
             files,
-            needed_bytes: bytes.filter(|_| is_root).map(|bytes| bytes.saturating_mul(2)),
-            choices: Vec::new(),
-            obstacle: None,
+            needed_bytes,
+            choices: outcome.choices,
+            obstacle: outcome.obstacle,
             source,
         }
     }
@@ -118,6 +161,7 @@ impl<'a> Classifier<'a> {
         sources
     }
 
+    /// Records the class of a source, and counts the room that its snapshots take.
     fn add(&mut self, source: &str, record: MountRecord) {
         if record.class == MountClass::Data && self.enclosing_data(source).is_none() {
             self.used_bytes = self.used_bytes.saturating_add(self.bytes(source).unwrap_or(0));
@@ -136,8 +180,13 @@ impl<'a> Classifier<'a> {
         MountRecord { class, reason, ..record }
     }
 
+    /// Returns the record that the cluster has; `None` if the stored stack lacks this source.
     fn stored_record(&self, source: &str) -> Option<MountRecord> {
-        let stored = self.stored.filter(|stored| stored.mount_sources().contains(source))?;
+        let stored = self.stored?;
+        if !stored.mount_sources().contains(source) {
+            return None;
+        }
+
         let record = stored.mounts.get(source).cloned().unwrap_or_default();
         Some(MountRecord { class: stored.mount_class(source), ..record })
     }
@@ -148,48 +197,65 @@ impl<'a> Classifier<'a> {
         let Some(facts) = self.computer.mounts.get(source) else { return record };
 
         if source.starts_with('/') {
-            record.real_path = Some(facts.path.clone()).filter(|path| path != source);
+            record.real_path = if facts.path == source { None } else { Some(facts.path.clone()) };
             record.disk.clone_from(&facts.disk);
             record.share = None;
         }
-        if let (MountKind::Share(address), None) = (&facts.kind, &record.driver_options) {
+        if let MountKind::Share(address) = &facts.kind
+            && record.driver_options.is_none()
+        {
             record.share = Some(address.clone());
         }
+
         record
     }
 
+    /// Returns the class that a new mount gets unless the user chooses one, and the reason for it.
     fn default_class(&self, source: &str, record: &MountRecord) -> (MountClass, MountReason) {
         let is_written = self.project.writes_to(source);
         let facts = self.computer.mounts.get(source);
+
         let is_special = facts.is_some_and(|facts| facts.kind == MountKind::Special);
-        if SystemPath::of(source).is_some() || is_special || source == "/" && !is_written {
+        let is_read_only_root = source == "/" && !is_written;
+        if SystemPath::of(source).is_some() || is_special || is_read_only_root {
             return (MountClass::System, MountReason::System);
         }
+
         if record.share.is_some() {
+            // With failover, two computers might write to the share at once.
             let class = if is_written { MountClass::StaysHere } else { MountClass::NetworkShare };
             return (class, MountReason::Share);
         }
 
-        let objection = match facts {
-            None if self.is_outside(source) => Some(MountReason::Unexamined),
-            None => return (MountClass::Data, MountReason::Unexamined),
-            Some(_) if self.enclosing_data(source).is_some() => None,
-            Some(facts) => self.objection(source, facts),
+        let Some(facts) = facts else {
+            let class =
+                if self.is_outside(source) { MountClass::StaysHere } else { MountClass::Data };
+            return (class, MountReason::Unexamined);
         };
-        objection
-            .map_or((MountClass::Data, MountReason::Own), |reason| (MountClass::StaysHere, reason))
+
+        // A mount within a data mount is part of its snapshots, whatever speaks against that.
+        if self.enclosing_data(source).is_none()
+            && let Some(reason) = self.objection(source, facts)
+        {
+            return (MountClass::StaysHere, reason);
+        }
+
+        (MountClass::Data, MountReason::Own)
     }
 
+    /// Returns the reason why a source does not become data by default.
     fn objection(&self, source: &str, facts: &MountFacts) -> Option<MountReason> {
-        let objection = self.computer.objection(self.project.engine_source(source), facts);
-        if let Some(reason) = objection.or_else(|| self.computer.impediment(facts, &self.mounted)) {
+        if let Some(reason) = self.computer.objection(self.project.engine_source(source), facts) {
+            return Some(reason);
+        }
+        if let Some(reason) = self.computer.impediment(facts, &self.mounted) {
             return Some(reason);
         }
 
         // The first snapshot may take half of the room; the rest is for the history and a restore.
         let Some((bytes, _)) = facts.size else { return Some(MountReason::TooManyFiles) };
         let fits = self.used_bytes.saturating_add(bytes) <= self.computer.room_bytes / 2;
-        (!fits).then_some(MountReason::TooLarge)
+        if fits { None } else { Some(MountReason::TooLarge) }
     }
 
     /// Applies the choice of a person to `record`, and checks the result.
@@ -200,48 +266,64 @@ impl<'a> Classifier<'a> {
         choice: Option<MountClass>,
     ) -> Result<(), String> {
         let facts = self.computer.mounts.get(source);
-        if let Some(MountKind::Unavailable(cause)) = facts.map(|facts| &facts.kind) {
+        if let Some(facts) = facts
+            && let MountKind::Unavailable(cause) = &facts.kind
+        {
             return Err(format!("cannot use {source}: {cause}"));
         }
 
-        if let Some(class) = choice {
-            // A choice confirms a new location, unless that looks like a bare mount point.
-            let MountRecord { real_path, disk, share, .. } = self.located_record(source);
-            let is_moved = facts.is_some_and(|facts| facts.has_files || record.disk.is_none());
-            if is_moved && (share.is_some() || class != MountClass::NetworkShare) {
-                *record = MountRecord { real_path, disk, share, ..record.clone() };
-            }
-            if let Some(cause) = self.refusal(source, record, class) {
-                return Err(format!("{source} can't have the class {}: {cause}", class.keyword()));
-            }
-            if class != record.class || class == MountClass::NetworkShare {
-                (record.class, record.reason) = (class, MountReason::Chosen);
-            }
+        let Some(class) = choice else { return self.check(source, record) };
+
+        // A choice confirms a new location, unless that looks like a bare mount point.
+        let located = self.located_record(source);
+        let is_plausible = facts.is_some_and(|facts| facts.has_files || record.disk.is_none());
+        let is_share_missing = class == MountClass::NetworkShare && located.share.is_none();
+        if is_plausible && !is_share_missing {
+            record.real_path = located.real_path;
+            record.disk = located.disk;
+            record.share = located.share;
         }
+
+        if let Some(cause) = self.refusal(source, record, class) {
+            return Err(format!("{source} can't have the class {}: {cause}", class.keyword()));
+        }
+
+        // Choosing a share counts even if the class stays the same: it permits writing to it.
+        if class != record.class || class == MountClass::NetworkShare {
+            record.class = class;
+            record.reason = MountReason::Chosen;
+        }
+
         self.check(source, record)
     }
 
     /// Checks that a record still fits the file.
     fn check(&self, source: &str, record: &MountRecord) -> Result<(), String> {
-        if let (MountClass::StaysHere, Some(outer)) = (record.class, self.enclosing_data(source)) {
+        if record.class == MountClass::StaysHere
+            && let Some(outer) = self.enclosing_data(source)
+        {
             return Err(format!("{source} is part of {outer}: give both the same class"));
         }
-        if (record.class, &record.reason) == (MountClass::NetworkShare, &MountReason::Share)
-            && self.project.writes_to(source)
-        {
+
+        let is_share_by_default =
+            record.class == MountClass::NetworkShare && record.reason == MountReason::Share;
+        if is_share_by_default && self.project.writes_to(source) {
             return Err(format!(
                 "the stack would now write to the share {source}: choose stays_here, or choose \
                  network_share to keep failover although two computers may then write at once"
             ));
         }
 
-        let stated = self.project.mounts.get(source).and_then(|record| record.volume.as_ref());
-        match stated.zip(record.volume.as_ref()) {
-            Some((new, old)) if new != old => Err(format!(
+        if let Some(stated) = self.project.mounts.get(source)
+            && let (Some(new), Some(old)) = (&stated.volume, &record.volume)
+            && new != old
+        {
+            return Err(format!(
                 "the volume {source} can't change its name from {old} to {new}: add a second volume"
-            )),
-            Some(_) | None => Ok(()),
+            ));
         }
+
+        Ok(())
     }
 
     /// Returns the reason why a source cannot change to `class`.
@@ -257,6 +339,7 @@ impl<'a> Classifier<'a> {
             (_, MountClass::NetworkShare) if is_remote => return None,
             (_, MountClass::NetworkShare) => "it is not on a network share",
             (MountClass::NetworkShare, MountClass::StaysHere) => return None,
+            // The remaining changes start or end snapshots, which needs facts about local files.
             _ if is_remote => "Covey takes snapshots of local disks only",
             _ if self.computer.node.is_none() => "choose that on the computer that has its files",
             _ if facts.is_none() => "Docker doesn't hold the files of this volume",
@@ -265,26 +348,36 @@ impl<'a> Classifier<'a> {
             }
             (_, MountClass::Data) => return self.refusal_as_data(source, record, facts?),
         };
+
         Some(cause.to_owned())
     }
 
+    /// Returns the reason why a local source cannot become data, even by the user's choice.
     fn refusal_as_data(
         &self,
         source: &str,
         record: &MountRecord,
         facts: &MountFacts,
     ) -> Option<String> {
-        if let Some(disk) = record.disk.as_ref().filter(|_| record.disk != facts.disk) {
+        if let Some(disk) = &record.disk
+            && record.disk != facts.disk
+        {
             return Some(format!("the disk at {disk} is not mounted"));
         }
+        if let Some(impediment) = self.computer.impediment(facts, &self.mounted) {
+            return Some(impediment.to_string());
+        }
 
+        // Unlike the default, a choice may use all of the room.
         let total = self.used_bytes.saturating_add(self.bytes(source).unwrap_or(0));
-        let is_too_large =
-            total > self.computer.room_bytes && self.enclosing_data(source).is_none();
-        let impediment = self.computer.impediment(facts, &self.mounted);
-        impediment.or(is_too_large.then_some(MountReason::TooLarge)).map(|cause| cause.to_string())
+        if total > self.computer.room_bytes && self.enclosing_data(source).is_none() {
+            return Some(MountReason::TooLarge.to_string());
+        }
+
+        None
     }
 
+    /// Returns the classes that the user can choose for a source.
     fn choices(&self, source: &str, record: &MountRecord) -> Vec<MountClass> {
         // The facts of a stored mount are gathered only once a person has chosen.
         let is_fixed = record.class == MountClass::Data
@@ -292,28 +385,40 @@ impl<'a> Classifier<'a> {
         if self.stored_record(source).is_some() && !is_fixed {
             return record.class_choices();
         }
-        let classes = MountClass::ALL.into_iter();
-        classes.filter(|class| self.refusal(source, record, *class).is_none()).collect()
+
+        MountClass::ALL
+            .into_iter()
+            .filter(|class| self.refusal(source, record, *class).is_none())
+            .collect()
     }
 
     /// Returns a mount of the class data whose snapshots contain `source`.
     fn enclosing_data(&self, source: &str) -> Option<&str> {
-        let data = self.records.iter().filter(|(_, record)| record.class == MountClass::Data);
-        data.map(|(outer, _)| outer.as_str()).find(|outer| self.contains(outer, source))
+        self.records
+            .iter()
+            .filter(|(_, record)| record.class == MountClass::Data)
+            .map(|(outer, _)| outer.as_str())
+            .find(|outer| self.contains(outer, source))
     }
 
     /// Returns `true` if the path `outer` contains the path `inner`, on the same disk.
     fn contains(&self, outer: &str, inner: &str) -> bool {
-        let locate = |source: &str| {
-            let record = self.stored_record(source).unwrap_or_else(|| self.located_record(source));
-            (record.real_path.unwrap_or_else(|| source.to_owned()), record.disk)
-        };
-        let ((outer_path, outer_disk), (inner_path, inner_disk)) = (locate(outer), locate(inner));
+        let (outer_path, outer_disk) = self.location(outer);
+        let (inner_path, inner_disk) = self.location(inner);
+
         outer != inner
             && outer_disk == inner_disk
             && path_within(&inner_path, &outer_path).is_some()
     }
 
+    /// Returns the path of a source without symbolic links, and the mount point of its disk.
+    fn location(&self, source: &str) -> (String, Option<String>) {
+        let record = self.stored_record(source).unwrap_or_else(|| self.located_record(source));
+        let path = record.real_path.unwrap_or_else(|| source.to_owned());
+        (path, record.disk)
+    }
+
+    /// Whether the stack gains a mount that is neither Covey's own nor part of the system.
     fn is_new_and_outside(&self, source: &str, record: &MountRecord) -> bool {
         self.is_outside(source)
             && record.class != MountClass::System
@@ -325,7 +430,9 @@ impl<'a> Classifier<'a> {
         source.starts_with('/') || self.project.external_volumes.contains(source)
     }
 
+    /// Returns the size of a source, if it was measured.
     fn bytes(&self, source: &str) -> Option<u64> {
-        Some(self.computer.mounts.get(source)?.size?.0)
+        let (bytes, _files) = self.computer.mounts.get(source)?.size?;
+        Some(bytes)
     }
 }

@@ -1,4 +1,8 @@
 //! Facts about the sources of mounts, and the class that they suggest.
+//!
+//! The node gathers these facts from its disks and its container engine. Two kinds of reasons speak
+//! against taking snapshots of a source: an *impediment* rules them out, while an *objection* only
+//! changes the default, and the user may overrule it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -83,6 +87,7 @@ impl ComputerFacts {
             MountKind::Unavailable(_) => return Some(MountReason::Unexamined),
             MountKind::Local | MountKind::WholeDisk => {}
         }
+
         if self.node_folder.as_ref().is_some_and(|folder| overlaps(folder, &facts.path)) {
             return Some(MountReason::CoveyFolder);
         }
@@ -102,28 +107,47 @@ impl ComputerFacts {
             return Some(MountReason::HomeFolder);
         }
 
-        let others = self.others.iter();
-        let users = others.filter(|other| other.uses(engine_source) || other.uses(&facts.path));
-        let names: BTreeSet<String> = users.map(|other| other.user.clone()).collect();
-        (!names.is_empty()).then(|| MountReason::UsedBy(names.into_iter().collect()))
+        let users: BTreeSet<String> = self
+            .others
+            .iter()
+            .filter(|other| other.uses(engine_source) || other.uses(&facts.path))
+            .map(|other| other.user.clone())
+            .collect();
+        if users.is_empty() {
+            return None;
+        }
+
+        Some(MountReason::UsedBy(users.into_iter().collect()))
     }
 }
 
 impl OtherMount {
     /// Returns `true` if this mount shares the files of a path or volume.
     fn uses(&self, source: &str) -> bool {
+        if path_within(&self.source, source).is_some() {
+            return true;
+        }
+
+        // Backup and monitoring tools mount enclosing folders without depending on their contents.
         let is_monitor = self.source == "/" || SystemPath::of(&self.source).is_some();
         let encloses = path_within(source, &self.source).is_some();
-        path_within(&self.source, source).is_some() || encloses && !self.is_caretaker && !is_monitor
+        encloses && !self.is_caretaker && !is_monitor
     }
 }
 
+/// Whether either path contains the other.
 fn overlaps(first: &str, second: &str) -> bool {
-    path_within(first, second).or(path_within(second, first)).is_some()
+    path_within(first, second).is_some() || path_within(second, first).is_some()
 }
 
+/// Whether `path` is the home folder of a user, or the folder that holds all home folders.
 fn is_home_folder(path: &str) -> bool {
-    let mut rests =
-        ["/home", "/var/home", "/Users"].into_iter().filter_map(|parent| path_within(path, parent));
-    path == "/root" || rests.any(|rest| rest.matches('/').count() <= 1)
+    if path == "/root" {
+        return true;
+    }
+
+    ["/home", "/var/home", "/Users"]
+        .into_iter()
+        .filter_map(|parent| path_within(path, parent))
+        .any(|rest| rest.matches('/').count() <= 1)
 }

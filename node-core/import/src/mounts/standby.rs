@@ -1,13 +1,17 @@
 //! Room for the data of a planned stack on a second computer.
+//!
+//! That computer, the *standby*, keeps a copy of the snapshots and takes over after a failure.
 
 use crate::plan::ImportedAgent;
 
 impl ImportedAgent {
     /// Adds a warning to the largest mount if the measured data does not fit on `computer`, which
-    /// has the most free space of all others. No class changes, because history needs no standby.
+    /// has the most free space of the other computers.
+    ///
+    /// The mounts keep their classes, because local snapshots are useful even without a standby.
     pub fn check_standby_room(&mut self, computer: &str, free_bytes: u64) {
-        let sizes = self.mounts.iter().filter_map(|mount| mount.needed_bytes);
-        let needed_bytes = sizes.fold(0, u64::saturating_add);
+        let needed_bytes =
+            self.mounts.iter().filter_map(|mount| mount.needed_bytes).fold(0, u64::saturating_add);
 
         // One half is for the snapshot, and the other for the files after a takeover.
         let purpose = if free_bytes < needed_bytes / 2 {
@@ -19,7 +23,8 @@ impl ImportedAgent {
         };
 
         if let Some(mount) = self.mounts.iter_mut().max_by_key(|mount| mount.needed_bytes) {
-            let (reason, free_mib) = (&mount.reason, free_bytes >> 20);
+            let reason = &mount.reason;
+            let free_mib = free_bytes >> 20;
             mount.reason =
                 format!("{reason}; {computer} has {free_mib} MiB free, too little for {purpose}");
         }

@@ -1,4 +1,6 @@
 //! Part of a plan that describes the adoption of a stack.
+//!
+//! To *adopt* is to take over a project that Compose has already started, together with its data.
 
 use std::collections::BTreeMap;
 
@@ -16,29 +18,34 @@ pub struct Adoption {
     pub differences: Vec<String>,
     /// Files outside of all mounts, by service. They stay in the old containers.
     pub written_files: BTreeMap<String, WrittenFiles>,
-    /// Sentences on all that prevents the adoption, each with its remedy.
+    /// Reasons why the adoption is not possible, as sentences that each name a remedy.
     pub obstacles: Vec<String>,
 }
 
 /// Files in the writable layer of a container.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, TS)]
 pub struct WrittenFiles {
-    /// First paths, those in `/tmp` last.
+    /// A sample of the paths: shallow paths first, and paths in `/tmp` last.
     pub paths: Vec<String>,
     /// Number of all paths.
     pub total: usize,
 }
 
 impl WrittenFiles {
-    /// Number of paths that a person still reads.
+    /// Maximum number of paths that are listed; nobody would read more.
     const MAX_PATHS: usize = 12;
 
     /// Summarizes absolute paths; `None` if there are none.
     #[must_use]
     pub fn new(mut paths: Vec<String>) -> Option<Self> {
+        if paths.is_empty() {
+            return None;
+        }
+
         let total = paths.len();
         paths.sort_by_key(|path| (path.starts_with("/tmp/"), path.matches('/').count()));
         paths.truncate(Self::MAX_PATHS);
-        (total > 0).then_some(Self { paths, total })
+
+        Some(Self { paths, total })
     }
 }

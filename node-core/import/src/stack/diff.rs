@@ -1,6 +1,13 @@
 //! Differences between two texts of a stack, line by line and without their passwords.
+//!
+//! Lines are compared by their real text, but shown with a mask. The user thus sees that a password
+//! changes, without seeing its old or new value.
 
-use std::{collections::BTreeSet, fmt};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    fmt,
+    path::PathBuf,
+};
 
 use serde::{Deserialize, Serialize};
 use similar::{Algorithm, ChangeTag};
@@ -53,8 +60,14 @@ impl fmt::Display for DiffLine {
     }
 }
 
-/// Line as it is compared, and as it is shown.
-type Line = (String, String);
+/// A line of a file.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
+struct Line {
+    /// The real text, which is only compared.
+    actual: String,
+    /// The text with its passwords masked.
+    shown: String,
+}
 
 impl StackSources {
     /// Returns the files that differ in `new`, compose files first. Values of variables are hidden
@@ -62,40 +75,62 @@ impl StackSources {
     #[must_use]
     pub fn diff(&self, new: &Self, public: &impl Serialize) -> Vec<FileDiff> {
         let public_text = serde_json::to_string(public).unwrap_or_default();
-        let sides = [self, new].map(|sources| (sources, sources.merged_files()));
+        let old_files = self.merged_files();
+        let new_files = new.merged_files();
+
+        // `false` sorts before `true`, which puts the compose files first.
         let mut names = BTreeSet::new();
-        for (sources, files) in &sides {
-            let keys = files.iter().map(|(path, file)| (file.kind, sources.label(path)));
-            names.extend(keys.map(|(kind, name)| (kind != FileRole::Compose, name)));
+        for (sources, files) in [(self, &old_files), (new, &new_files)] {
+            for (path, file) in files {
+                let is_hidden = file.kind != FileRole::Compose;
+                names.insert((is_hidden, sources.label(path)));
+            }
         }
 
         let mut diffs = Vec::new();
         for (is_hidden, name) in names {
-            let [old, new] = sides.each_ref().map(|(sources, files)| {
-                let file = files.get(&sources.folder.join(&name));
-                file.map(|file| sources.lines(file, &public_text)).unwrap_or_default()
-            });
-            let hunks = hunks(&old, &new, if is_hidden { 0 } else { CONTEXT_LINES });
+            let old_lines = self.lines(&old_files, &name, &public_text);
+            let new_lines = new.lines(&new_files, &name, &public_text);
+            let context = if is_hidden { 0 } else { CONTEXT_LINES };
+
+            let hunks = hunks(&old_lines, &new_lines, context);
             if !hunks.is_empty() {
                 diffs.push(FileDiff { name, hunks });
             }
         }
+
         diffs
     }
 
-    fn lines(&self, file: &SourceFile, public_text: &str) -> Vec<Line> {
+    /// Returns the lines of the file `name` among `files`; a missing file has none.
+    fn lines(
+        &self,
+        files: &BTreeMap<PathBuf, SourceFile>,
+        name: &str,
+        public_text: &str,
+    ) -> Vec<Line> {
+        let Some(file) = files.get(&self.folder.join(name)) else { return Vec::new() };
         let Some(text) = &file.text else { return Vec::new() };
+
         match file.kind {
             FileRole::Compose => compose_lines(text),
-            FileRole::Secret => vec![(text.clone(), MASK.to_owned())],
+            FileRole::Secret => vec![Line { actual: text.clone(), shown: MASK.to_owned() }],
             FileRole::Variables => {
-                let variables = self.pairs(file).into_iter().map(|(name, value)| {
-                    let shown = if is_public(&name, &value, public_text) { &value } else { MASK };
-                    (format!("{name}={value}"), format!("{name}={shown}"))
-                });
-                let comments = text.lines().filter(|line| line.starts_with('#'));
-                let comments = comments.map(|line| (line.to_owned(), format!("# {MASK}")));
-                variables.chain(comments).collect()
+                let mut lines = Vec::new();
+                for (variable, value) in self.pairs(file) {
+                    let shown =
+                        if is_public(&variable, &value, public_text) { &value } else { MASK };
+                    lines.push(Line {
+                        actual: format!("{variable}={value}"),
+                        shown: format!("{variable}={shown}"),
+                    });
+                }
+
+                // A comment may hold a password too.
+                for comment in text.lines().filter(|line| line.starts_with('#')) {
+                    lines.push(Line { actual: comment.to_owned(), shown: format!("# {MASK}") });
+                }
+                lines
             }
         }
     }
@@ -104,53 +139,84 @@ impl StackSources {
 /// Returns the lines of YAML, with a mask for each value that looks like a credential.
 fn compose_lines(text: &str) -> Vec<Line> {
     let mut lines = Vec::new();
-    // Least indentation of the lines that continue a credential, such as a private key.
-    let mut hidden_from = None;
-    for line in text.lines() {
-        let indent = line.len() - line.trim_start().len();
-        hidden_from = hidden_from.filter(|least| indent >= *least || line.trim().is_empty());
-        if hidden_from.is_none() && line.trim_start().starts_with("-----BEGIN") {
-            hidden_from = Some(indent);
-        }
+    // While a credential continues over several lines, this is their least indentation.
+    let mut hidden_indent: Option<usize> = None;
 
-        let start = hidden_from.map(|_| indent).or_else(|| credential_start(line));
-        hidden_from = hidden_from.or(start.map(|_| indent + 1));
-        let masked = start.map(|start| format!("{}{MASK}", line.split_at(start).0));
-        lines.push((line.to_owned(), masked.unwrap_or_else(|| line.to_owned())));
+    for line in text.lines() {
+        let content = line.trim_start();
+        let indent = line.len() - content.len();
+        let continues_credential =
+            hidden_indent.is_some_and(|least| indent >= least || content.is_empty());
+
+        let mask_start = if continues_credential {
+            Some(indent)
+        } else if content.starts_with("-----BEGIN") {
+            // The rest of a private key follows at the same indentation.
+            hidden_indent = Some(indent);
+            Some(indent)
+        } else if let Some(start) = credential_start(line) {
+            // The value may continue on lines that are indented further.
+            hidden_indent = Some(indent + 1);
+            Some(start)
+        } else {
+            hidden_indent = None;
+            None
+        };
+
+        let shown = match mask_start {
+            Some(start) => {
+                let (visible, _) = line.split_at(start);
+                format!("{visible}{MASK}")
+            }
+            None => line.to_owned(),
+        };
+        lines.push(Line { actual: line.to_owned(), shown });
     }
+
     lines
 }
 
 /// Returns the position of the first value in `line` that looks like a credential.
 fn credential_start(line: &str) -> Option<usize> {
-    line.match_indices([':', '=']).find_map(|(position, separator)| {
+    for (position, separator) in line.match_indices([':', '=']) {
+        // The key is the last word before the separator, and the value is all that follows it.
         let (before, rest) = line.split_at(position);
         let key = before.trim_end_matches(['"', '\'', ' ']).rsplit([' ', '"', '\'', '/']).next()?;
-        let rest = rest.strip_prefix(separator)?.trim_start();
-        let value = rest.trim_matches(['"', '\'', ' ']);
+        let after = rest.strip_prefix(separator)?.trim_start();
+        let value = after.trim_matches(['"', '\'', ' ']);
 
-        let is_name = |name: &str| name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
-        let reference = value.strip_prefix('$').map(|name| name.trim_matches(['{', '}']));
-        let is_literal = !value.is_empty() && !reference.is_some_and(is_name);
-        (is_literal && is_credential(key, value)).then_some(line.len() - rest.len())
-    })
+        if !value.is_empty() && !is_reference(value) && is_credential(key, value) {
+            return Some(line.len() - after.len());
+        }
+    }
+
+    None
 }
 
+/// Whether `value` is only `$NAME` or `${NAME}`, which reveals nothing.
+fn is_reference(value: &str) -> bool {
+    let Some(name) = value.strip_prefix('$') else { return false };
+    name.trim_matches(['{', '}']).chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+}
+
+/// Returns the groups of changed lines, each with `context` unchanged lines around it.
 fn hunks(old: &[Line], new: &[Line], context: usize) -> Vec<Vec<DiffLine>> {
     let operations = similar::capture_diff_slices(Algorithm::Myers, old, new);
+
     let mut hunks = Vec::new();
     for group in similar::group_diff_ops(operations, context) {
-        let changes = group.iter().flat_map(|operation| operation.iter_changes(old, new));
-        let lines = changes.map(|change| {
+        let mut hunk = Vec::new();
+        for change in group.iter().flat_map(|operation| operation.iter_changes(old, new)) {
             let kind = match change.tag() {
                 ChangeTag::Equal => DiffLineKind::Same,
                 ChangeTag::Delete => DiffLineKind::Removed,
                 ChangeTag::Insert => DiffLineKind::Added,
             };
-            let (_, text): Line = change.value();
-            DiffLine { kind, text }
-        });
-        hunks.push(lines.collect());
+            let line: Line = change.value();
+            hunk.push(DiffLine { kind, text: line.shown });
+        }
+        hunks.push(hunk);
     }
+
     hunks
 }

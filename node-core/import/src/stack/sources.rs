@@ -1,4 +1,8 @@
 //! Files, variables and options from which a stack was planned.
+//!
+//! The cluster stores these inputs with the stack. To edit a stack, a node changes a file or a
+//! variable in them, and makes a new plan from the result. This works on any computer, because the
+//! original files are not needed.
 
 use std::{
     collections::BTreeMap,
@@ -18,7 +22,7 @@ use crate::{
     variables::Variables,
 };
 
-/// Variables that every shell has, and that thus belong in no `.env`.
+/// Variables that every shell has, and that therefore do not belong in `.env`.
 const SHELL_VARIABLES: [&str; 2] = ["HOME", "PWD"];
 
 /// Inputs of the plan of a stack. They contain passwords, so debug output omits them.
@@ -75,8 +79,11 @@ impl StackSources {
     /// Returns the inputs that an import has used; `None` for a text without a folder.
     pub(crate) fn of(source: &ImportSource<'_>, variables: &Variables) -> Option<Self> {
         let options = source.options;
+
+        // The rest of the user's environment has nothing to do with the stack, and is not stored.
         let mut environment = options.environment.clone();
         environment.retain(|name, _| name == "HOME" || variables.was_read(name));
+
         Some(Self {
             file: source.path.clone(),
             folder: source.folder.clone()?,
@@ -97,6 +104,7 @@ impl StackSources {
         let files = self.files.iter().map(|(path, file)| (path.clone(), file.text.clone()));
         let mut environment = self.environment.clone();
         environment.entry("PWD".to_owned()).or_insert_with(|| self.folder.display().to_string());
+
         ImportOptions {
             environment,
             prefix: self.prefix.clone(),
@@ -114,21 +122,24 @@ impl StackSources {
     /// Returns the stored form.
     #[must_use]
     pub fn encode(&self) -> String {
-        // Fails only for a path that is no text, which no request can contain.
+        // This fails only for a path that is not UTF-8, which no request can contain.
         serde_json::to_string(self).unwrap_or_default()
     }
 
-    /// Returns the compose files, the first one first.
+    /// Returns the compose files, beginning with the main file.
     #[must_use]
     pub fn compose_files(&self) -> Vec<StackFile> {
-        let mut files: Vec<_> = self.files.iter().collect();
-        files.retain(|(_, file)| file.kind == FileRole::Compose);
-        files.sort_by_key(|(path, _)| **path != self.file);
+        let mut files = Vec::new();
+        for (path, file) in &self.files {
+            if file.kind == FileRole::Compose
+                && let Some(text) = &file.text
+            {
+                let position = if *path == self.file { 0 } else { files.len() };
+                files.insert(position, StackFile { name: self.label(path), text: text.clone() });
+            }
+        }
 
-        let shown = files.into_iter().filter_map(|(path, file)| {
-            Some(StackFile { name: self.label(path), text: file.text.clone()? })
-        });
-        shown.collect()
+        files
     }
 
     /// Returns the variables of all environment files. A value is hidden unless every member can
@@ -136,17 +147,19 @@ impl StackSources {
     #[must_use]
     pub fn variables(&self, spec: &AgentSpec) -> Vec<StackVariable> {
         let public_text = serde_json::to_string(spec).unwrap_or_default();
+
         let mut variables = Vec::new();
         for (path, file) in self.merged_files() {
             for (name, value) in self.pairs(&file) {
-                let value = is_public(&name, &value, &public_text).then_some(value);
+                let value = if is_public(&name, &value, &public_text) { Some(value) } else { None };
                 variables.push(StackVariable { file: self.label(&path), name, value });
             }
         }
+
         variables
     }
 
-    /// Returns the values that references get, by name.
+    /// Returns the values to which references such as `${NAME}` expand, by name.
     #[must_use]
     pub fn values(&self) -> BTreeMap<String, String> {
         self.references().map(Variables::into_values).unwrap_or_default()
@@ -175,6 +188,7 @@ impl StackSources {
     pub fn set_variable(&mut self, file: &Path, name: &str, value: Option<&str>) {
         let path = self.folder.join(file);
         if path == self.dot_env() {
+            // A value from the environment would take precedence over the edited file.
             self.environment.remove(name);
         }
 
@@ -185,8 +199,10 @@ impl StackSources {
     /// Returns the files from which Compose runs the same stack, by absolute path.
     #[must_use]
     pub fn files_to_write(&self) -> BTreeMap<PathBuf, String> {
-        let files = self.merged_files().into_iter();
-        files.filter_map(|(path, file)| Some((path, file.text?))).collect()
+        self.merged_files()
+            .into_iter()
+            .filter_map(|(path, file)| Some((path, file.text?)))
+            .collect()
     }
 
     /// Returns a path as people see it: relative to the folder if it is inside.
@@ -195,7 +211,7 @@ impl StackSources {
         path.strip_prefix(&self.folder).unwrap_or(path).display().to_string()
     }
 
-    /// Returns the files, with the variables from outside of them in `.env`.
+    /// Returns the files, with the variables of the environment written into `.env`.
     pub(super) fn merged_files(&self) -> BTreeMap<PathBuf, SourceFile> {
         let mut merged = Self { environment: BTreeMap::new(), ..self.clone() };
         for (name, value) in &self.environment {
@@ -204,32 +220,53 @@ impl StackSources {
                 merged.set_variable(&self.dot_env(), name, Some(value));
             }
         }
+
         merged.files
     }
 
     /// Returns the variables of an environment file; none for other files, and for invalid ones.
     pub(super) fn pairs(&self, file: &SourceFile) -> BTreeMap<String, String> {
-        let text = file.text.as_deref().filter(|_| file.kind == FileRole::Variables);
-        let pairs = text.and_then(|text| self.references()?.read_file(text, &[].into()).ok());
-        pairs.into_iter().flatten().collect()
+        if file.kind == FileRole::Variables
+            && let Some(text) = &file.text
+            && let Some(mut references) = self.references()
+            && let Ok(pairs) = references.read_file(text, &BTreeMap::new())
+        {
+            return pairs.into_iter().collect();
+        }
+
+        BTreeMap::new()
     }
 
+    /// Returns the variables that references can use; `None` if an environment file is invalid.
     fn references(&self) -> Option<Variables> {
         let last = self.dot_env();
-        let paths = self.env_files.iter().filter(|path| **path != last).chain([&last]);
-        let texts: Vec<&str> =
-            paths.filter_map(|path| self.files.get(path)?.text.as_deref()).collect();
+        let texts: Vec<&str> = self
+            .env_files
+            .iter()
+            .filter(|path| **path != last)
+            .chain([&last])
+            .filter_map(|path| self.files.get(path)?.text.as_deref())
+            .collect();
+
         Variables::new(self.environment.clone(), &texts.join("\n")).ok()
     }
 }
 
-/// Returns `true` if a value is no credential, and a whole word of `public_text`.
+/// Whether a value may be shown: it is not a credential, and occurs in `public_text` as a whole
+/// word anyway.
 pub(super) fn is_public(name: &str, value: &str, public_text: &str) -> bool {
+    if value.is_empty() {
+        return true;
+    }
+    if is_credential(name, value) {
+        return false;
+    }
+
+    // A specification has relative paths in their absolute form.
     let word = value.trim_start_matches("./");
-    let is_whole = |(start, _): (usize, &str)| {
+    public_text.match_indices(word).any(|(start, _)| {
         let (before, rest) = public_text.split_at(start);
         let (_, after) = rest.split_at(word.len());
         !before.ends_with(char::is_alphanumeric) && !after.starts_with(char::is_alphanumeric)
-    };
-    value.is_empty() || !is_credential(name, value) && public_text.match_indices(word).any(is_whole)
+    })
 }
